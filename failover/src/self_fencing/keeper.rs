@@ -419,8 +419,15 @@ impl LeaseKeeper {
     pub(super) async fn renew_copy(&self, leased: &mut LeasedNameNode) {
         let Some(journal) = self.leased_journal(&leased.journal_nodes).await else { return };
         let requested_at = since_boot();
-        let epochs = journal.promised_epochs(CALL_TIMEOUT, |_| {}).await;
-        leased.lease.record_epochs(requested_at, &epochs);
+        let (is_running, lease) = (!leased.lease.is_suspended(), Mutex::new(&mut leased.lease));
+        let record = |epochs: &Epochs| lease.lock().record_epochs(requested_at, epochs);
+        // As in the regular polls, only a suspended NameNode waits for the slowest node.
+        let renew_early = |epochs: &Epochs| {
+            if is_running {
+                record(epochs);
+            }
+        };
+        record(&journal.promised_epochs(CALL_TIMEOUT, renew_early).await);
     }
 
     /// Returns clients for the JournalNodes of the lease. A lease that was adopted from another

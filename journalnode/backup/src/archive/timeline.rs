@@ -60,16 +60,16 @@ impl Timeline {
         Ok(!Self::read(&self.parent, self.number + 1).await?.catalog.images.is_empty())
     }
 
-    /// Whether another archiver has stored later transactions since this timeline was listed.
-    pub(crate) async fn has_grown(&self) -> Result<bool> {
-        Ok(Self::read(&self.parent, self.number).await?.last_txid() > self.last_txid())
+    /// Returns this timeline with the objects that other archivers have stored since its listing.
+    pub(crate) async fn list_again(&self) -> Result<Self> {
+        Self::read(&self.parent, self.number).await
     }
 
     /// Whether any archiver has stored another operation under the transaction ID of one of `ops`,
     /// which must be consecutive.
     pub(crate) async fn contradicts(&self, ops: &[Op]) -> Result<bool> {
         let Some((first, last)) = ops.first().zip(ops.last()) else { return Ok(false) };
-        let (current, mut differs) = (Self::read(&self.parent, self.number).await?, false);
+        let (current, mut differs) = (self.list_again().await?, false);
         let compare = |archived: &Op| {
             differs |= *archived != ops[archived.txid.0.abs_diff(first.txid.0) as usize];
         };

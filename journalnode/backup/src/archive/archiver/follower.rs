@@ -16,7 +16,6 @@ use journalnode_log::editlog::Op;
 use journalnode_log::editlog::opcodes::DELETE;
 use journalnode_log::editlog::operation::{Meaning, opcode};
 use journalnode_log::types::TxId;
-use tokio::time::Instant;
 use tracing::warn;
 
 use super::journal_source::{JournalSource, Listing, Segment};
@@ -38,7 +37,7 @@ const SEARCHED_PARTS: usize = 256;
 
 /// A follower that has not begun a pass for this long may have missed a whole restore. If that
 /// restore was interrupted after the format, a NameNode can even have reached the old epoch again.
-const PASS_TTL: Duration = Duration::from_secs(5);
+const PASS_TTL_MS: u64 = 10_000;
 
 const DIVERGED: &str = "the journal has diverged from the archive";
 
@@ -68,8 +67,9 @@ pub(super) struct Follower {
     segment: Option<TxId>,
     /// The position of `last` in the in-progress segment.
     position: Option<Position>,
-    /// The time at which the last pass began, or at which the timeline was opened.
-    passed_at: Instant,
+    /// The time at which the last pass began. Unlike the monotonic clock, the time of day includes a
+    /// suspension of the host.
+    passed_at_ms: u64,
 }
 
 impl Follower {
@@ -116,7 +116,7 @@ impl Follower {
             accepts_restore,
             segment,
             position,
-            passed_at: Instant::now(),
+            passed_at_ms: 0,
         })
     }
 
@@ -254,9 +254,9 @@ impl Follower {
     /// Copies the finalized segments, then the available part of the in-progress segment. Returns
     /// how long the JournalNodes took to reach the new edits in the in-progress segment.
     pub(super) async fn copy_edits(&mut self, journal: &JournalSource) -> Result<Duration> {
-        let begun = Instant::now();
-        self.ensure_not_overtaken().await?;
-        self.passed_at = begun;
+        let begun_ms = now_ms();
+        self.ensure_others_agree(journal).await?;
+        self.passed_at_ms = begun_ms;
         self.ensure_in_place().await?;
         journal.ensure_epoch(self.epoch).await?;
         let is_first_pass = self.segment.is_none();
@@ -347,15 +347,21 @@ impl Follower {
             let is_undone = self.timeline.contradicts(slice::from_ref(op)).await?;
             ensure!(!is_undone, "{DIVERGED}: a deletion was undone");
         }
-        self.ensure_not_overtaken().await?;
+        self.ensure_others_agree(journal).await?;
         journal.ensure_epoch(self.epoch).await
     }
 
-    /// Fails if another archiver has extended the timeline during a pause of this follower. Its
-    /// edits must be compared with the journal before anything is appended.
-    async fn ensure_not_overtaken(&self) -> Result<()> {
-        let is_overtaken = self.passed_at.elapsed() > PASS_TTL && self.timeline.has_grown().await?;
-        ensure!(!is_overtaken, "another archiver has extended the timeline");
+    /// After a pause, compares the journal with the edits that other archivers have stored meanwhile.
+    async fn ensure_others_agree(&self, journal: &JournalSource) -> Result<()> {
+        if now_ms().abs_diff(self.passed_at_ms) <= PASS_TTL_MS {
+            return Ok(());
+        }
+        let current = self.timeline.list_again().await?;
+        if current.last_txid() > self.timeline.last_txid() {
+            let ahead = Self::open(current, self.c_time, self.epoch).await?;
+            let is_continued = ahead.is_continued(journal).await?;
+            ensure!(is_continued, "{DIVERGED}: another archiver has stored other edits");
+        }
         Ok(())
     }
 
