@@ -19,6 +19,9 @@ const JOURNAL_PORTS: [u16; 2] = [8485, 8480];
 /// The time between the restarts of two JournalNodes.
 const RESTART_INTERVAL: Duration = Duration::from_secs(5);
 
+/// The shortest time from the start of a shutdown until the host's network is gone.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(3);
+
 /// Longer than any controller needs to fence a hung NameNode.
 const HANG_TIMEOUT: Duration = Duration::from_secs(180);
 
@@ -172,6 +175,8 @@ impl Outage {
                 [Controller, NameNode, ZooKeeper]
                     .into_iter()
                     .try_for_each(|process| cluster.hosts.end(ACTIVE, process))?;
+                cluster.stopped_host = Some(ACTIVE);
+                supervise_until(cluster, begun + SHUTDOWN_TIMEOUT)?;
                 switch_off(cluster, until(120))
             }
             Self::PowerLoss => switch_off(cluster, until(300)),
