@@ -10,6 +10,25 @@
     - role: ../../roles/hdfs_ha
       hdfs_ha_phase: preflight
 
+# Only `supervise` and `rollback` restart a NameNode.
+- name: Move the standby NameNodes into or out of their unit, one at a time
+  hosts: "{{ hdfs_ha_hosts | default('all') }}"
+  become: true
+  gather_facts: false
+  serial: 1
+  roles:
+    - role: ../../roles/hdfs_ha
+      hdfs_ha_phase: standby_namenodes
+
+- name: Move the active NameNodes into or out of their unit, one at a time
+  hosts: "{{ hdfs_ha_hosts | default('all') }}"
+  become: true
+  gather_facts: false
+  serial: 1
+  roles:
+    - role: ../../roles/hdfs_ha
+      hdfs_ha_phase: active_namenodes
+
 - name: Change the JournalNodes, one at a time
   hosts: "{{ hdfs_ha_hosts | default('all') }}"
   become: true

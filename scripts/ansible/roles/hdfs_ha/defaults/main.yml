@@ -1,8 +1,9 @@
 ---
 # The absolute path of the directory on the control node that contains the deb or rpm packages of one version.
 hdfs_ha_packages: ""
-# The daemons to change. Set this per host to migrate a part of the cluster.
-hdfs_ha_daemons: [journalnode, zkfc-rs]
+# The daemons to change. Set this per host to migrate a part of the cluster. Only the playbooks supervise and rollback
+# change hdfs-ha-namenode.
+hdfs_ha_daemons: [journalnode, zkfc-rs, hdfs-ha-namenode]
 # The timeout in seconds for each wait: for ok-to-stop, for a daemon to start, and for a node to catch up.
 hdfs_ha_timeout: 300
 # How often a failed health check is repeated, at intervals of 2 s, before the cluster counts as unhealthy.

@@ -39,6 +39,58 @@ check_report() {
 # step_check_caller USER: without Kerberos, a check assumes that all daemons run as its own user.
 step_check_caller() { check_report "$(tool_path "$DAEMON")" "HADOOP_USER_NAME=$1"; }
 
+# site_properties FILE...: prints NAME=VALUE for each property of these site files and of the files that they include.
+# A value loses its comments and line breaks.
+site_properties() {
+  local file line
+  for file in "$@"; do
+    [[ "$file" == /* ]] || file="$CONF_DIR/$file"
+    [ -r "$file" ] || continue
+    while read -r line; do
+      if [[ "$line" == *=* ]]; then echo "$line"; else site_properties "${line#file://}"; fi
+    done < <(awk '
+      function element(name,  text) {
+        if (!match(item, "<" name ">[^<]*")) return ""
+        text = substr(item, RSTART + length(name) + 2, RLENGTH - length(name) - 2)
+        gsub(/#[^\n]*/, "", text); gsub(/[ \t\r\n]+/, " ", text); gsub(/^ | $/, "", text)
+        return text
+      }
+      { rest = rest $0 "\n" }
+      END {
+        while (start = index(rest, "<!--")) {
+          xml = xml substr(rest, 1, start - 1); rest = substr(rest, start)
+          rest = substr(rest, index(rest, "-->") + 3)
+        }
+        xml = xml rest
+        gsub(/<!\[CDATA\[|\]\]>/, "", xml)
+        count = split(xml, items, "</property>")
+        for (i = 1; i <= count; i++) {
+          item = items[i]
+          for (rest = item; match(rest, /:include[^>]*href=.[^"\047]*/); rest = substr(rest, RSTART + RLENGTH)) {
+            target = substr(rest, RSTART, RLENGTH); sub(/.*href=./, "", target); print target
+          }
+          if (element("name") != "" && element("value") != "") print element("name") "=" element("value")
+        }
+      }' "$file")
+  done
+}
+
+# Prints the controller's settings that decide whether a lost host can be fenced, as NAME=VALUE. A later line overrides
+# an earlier line. The methods are reduced to "shell" or "other", because a command may contain a password.
+fencing_settings() {
+  [ "$DAEMON $RUNNING" = "zkfc-rs rust" ] || return 0
+  local index
+  read_options
+  {
+    site_properties core-site.xml hdfs-site.xml
+    for ((index = 0; index < ${#DAEMON_OPTIONS[@]}; index += 2)); do
+      [ "${DAEMON_OPTIONS[index]}" = -D ] || [ "${DAEMON_OPTIONS[index]}" = --D ] || site_properties "${DAEMON_OPTIONS[index + 1]}"
+    done
+    printf '%s\n' ${DAEMON_OPTIONS[@]+"${DAEMON_OPTIONS[@]}"}
+  } | sed -nE '/^dfs\.ha\.zkfc\.rs\.(self-fencing|fencing\.evidence\.silence)[.=]/p
+    /^dfs\.ha\.fencing\.methods[.=]/{ s/^([^=]*)=(.* )?shell *\(.*/\1=shell/; /^[^=]*=shell$/!s/=.*/=other/; p; }'
+}
+
 # Runs the check of the version that is running, whose binary may no longer be installed.
 step_check_running() {
   log_in

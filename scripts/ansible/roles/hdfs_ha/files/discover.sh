@@ -1,13 +1,15 @@
 # shellcheck shell=bash
 # Finds out which implementation of a daemon runs on this host, and how Hadoop's daemon was started.
 # The role joins the files of this directory into one script, which must work with bash 4.2 and systemd 219.
-# DAEMON is journalnode or zkfc-rs. An implementation is hadoop or rust.
+# DAEMON is journalnode, zkfc-rs or hdfs-ha-namenode. An implementation is hadoop or rust. For the NameNode, rust means
+# that the package's unit runs the JVM.
 
 STATE=/var/lib/hdfs-ha-quorum
 NAMENODE_CLASS=org.apache.hadoop.hdfs.server.namenode.NameNode
 declare -A MAIN_CLASS=(
   [journalnode]=org.apache.hadoop.hdfs.qjournal.server.JournalNode
   [zkfc-rs]=org.apache.hadoop.hdfs.tools.DFSZKFailoverController
+  [hdfs-ha-namenode]=$NAMENODE_CLASS
 )
 
 unit_property() { systemctl show --property "$2" "$1" | cut -d= -f2-; }
@@ -42,6 +44,7 @@ shim_pids() {
 # pid_of IMPLEMENTATION: prints nothing if that implementation is not running.
 pid_of() {
   local pid
+  if is_namenode; then namenode_pids "$1"; return; fi
   if [ "$1" = hadoop ]; then java_pids "${MAIN_CLASS[$DAEMON]}"; return; fi
   pid="$(shim_pids | sed -n 1p)"
   : "${pid:=$(unit_property "$DAEMON" MainPID)}"
@@ -90,6 +93,7 @@ read_hadoop_installation() {
 # Sets the variables that describe DAEMON, from its process and from the record that the migration wrote.
 load_daemon() {
   DAEMON="$1" HADOOP_NAME="${1%-rs}" RUNNING=none
+  if is_namenode; then HADOOP_NAME=namenode; fi
   RUN_USER="" RUN_GROUP="" EXTRA_GROUPS="" CONF_DIR="" HADOOP_UNIT="" WAS_ENABLED=false UNIT_LINKS="" HADOOP_DIR=""
   HADOOP_ENV=("PATH=$PATH") HADOOP_UMASK="" WORK_DIR=/
   if [ -e "$STATE/$DAEMON.hadoop" ]; then
@@ -101,7 +105,7 @@ load_daemon() {
   # shellcheck disable=SC2034
   DAEMON_ENV=("${HADOOP_ENV[@]}")
   # A cron job may keep starting Hadoop's daemon, which exits again because its port is in use.
-  if is_listening rust; then RUNNING=rust; elif ! is_stopped hadoop; then RUNNING=hadoop; fi
+  if is_listening rust || { is_namenode && is_stopped hadoop && ! is_stopped rust; }; then RUNNING=rust; elif ! is_stopped hadoop; then RUNNING=hadoop; fi
   PID="$(pid_of "${RUNNING/none/rust}" | sed -n 1p)"
   if [ $RUNNING != none ]; then
     RUN_USER="$(stat -c %U "/proc/$PID")" RUN_GROUP="$(stat -c %G "/proc/$PID")" CONF_DIR="$(conf_dir_of "$PID")"
@@ -126,9 +130,9 @@ is_stopped() { [ -z "$(pid_of "$1")" ]; }
 is_listening() {
   local pid
   pid="$(pid_of "$1")"
-  # Hadoop's JournalNode opens its HTTP port before its RPC port.
+  # Hadoop's JournalNode and NameNode open their HTTP port before their RPC port.
   local needed=1
-  [ "$1 $DAEMON" != "hadoop journalnode" ] || needed=2
+  if [ "$1 $DAEMON" = "hadoop journalnode" ] || is_namenode; then needed=2; fi
   [ -n "$pid" ] && [ "$(ss -ltnp | grep -c "[=,]$pid,")" -ge $needed ]
 }
 
@@ -161,6 +165,7 @@ obstacles() {
   if [ -n "$HADOOP_UNIT" ] && [ "$(unit_property "$HADOOP_UNIT" LoadState)" != loaded ]; then
     echo "Hadoop's unit $HADOOP_UNIT is masked or missing. Unmask or restore the unit, and run systemctl daemon-reload."
   fi
+  if is_namenode; then namenode_obstacles; fi
   if [ "$RUNNING" = rust ]; then
     # If Hadoop's daemon did not start, the role could not start the previous daemon again.
     [[ -z "$(shim_pids)" || -e "$STATE/$DAEMON.hadoop" ]] || echo "$DAEMON (process $PID) was not started by its systemd unit. $manual"
@@ -187,7 +192,7 @@ obstacles() {
   if [ -n "$(arguments_of "$PID" | sed -nE "1,/^${MAIN_CLASS[$DAEMON]}\$/d; /^(-D|--?conf|-fs)/p")" ]; then
     echo "Hadoop's $HADOOP_NAME has settings on its command line, which $DAEMON would lack. Move them to the site files."
   fi
-  for property in $(missing_properties); do
+  for property in $(is_namenode || missing_properties); do
     echo "The site files use \${$property}, which is a JVM option of Hadoop's $HADOOP_NAME. $DAEMON would lack that option," \
       "so write its value into the site files."
   done
@@ -216,7 +221,7 @@ describe_daemon() {
     has_binary "$(json_boolean test -x "/usr/bin/$DAEMON")" \
     has_record "$(json_boolean test -e "$STATE/$DAEMON.hadoop")" \
     is_enabled "$(json_boolean is_enabled "$DAEMON")" is_outdated "$(json_boolean has_outdated_process)" \
-    version "$(json_string "$(installed_version)")"
+    version "$(json_string "$(installed_version)")" fencing_settings "$(fencing_settings | json_lines)"
 }
 
 step_discover() {
@@ -232,5 +237,6 @@ step_discover() {
     systemd "$(systemctl --version | awk 'NR == 1 { print $2 + 0 }')" \
     addresses "$(json_string "$(own_addresses)")" \
     namenode_user "$(json_string "$user")" namenode_unit "$(json_string "$unit")" \
-    daemons "$(json_object journalnode "$(describe_daemon journalnode)" zkfc-rs "$(describe_daemon zkfc-rs)")"
+    daemons "$(json_object journalnode "$(describe_daemon journalnode)" zkfc-rs "$(describe_daemon zkfc-rs)" \
+      hdfs-ha-namenode "$(describe_daemon hdfs-ha-namenode)")"
 }

@@ -54,6 +54,8 @@ select_hadoop_environment() {
     case "${entry%%=*}" in
       HADOOP_PID_DIR | HADOOP_LOG_DIR | HADOOP_IDENT_STRING | HADOOP_LIBEXEC_DIR | HADOOP_CREDSTORE_PASSWORD | HADOOP_USER_NAME) ;;
       *_OPTS | *JAVA*_OPTIONS) ! grep -qsE "^[^#]*\<${entry%%=*}=" "$CONF_DIR/hadoop-env.sh" || continue ;;
+      HADOOP_HEAPSIZE* | HADOOP_CLASSPATH | HADOOP_NICENESS)
+        if ! is_namenode || grep -qsE "^[^#]*\<${entry%%=*}=" "$CONF_DIR/hadoop-env.sh"; then continue; fi ;;
       HADOOP_* | HDFS_* | YARN_* | MAPRED_*) continue ;;
     esac
     HADOOP_ENV+=("$entry")

@@ -9,6 +9,8 @@ STOP_TIMEOUT=30
 LAUNCH_TIMEOUT=20
 
 is_started() { ! is_stopped "$1"; }
+# The NameNode's unit is active before the JVM exists.
+has_unit_launched() { is_started rust || ! systemctl is-active --quiet "$DAEMON"; }
 has_finished_starting() { is_stopped "$1" || is_listening "$1"; }
 
 # Hadoop's stop script sends the same signals, but relies on a PID file in /tmp that has often been deleted.
@@ -54,7 +56,8 @@ run_start_script() {
 }
 
 start_hadoop() {
-  deactivate_shim
+  # The shim leaves the NameNode to Hadoop's scripts once the unit is disabled.
+  is_namenode || deactivate_shim
   enable_hadoop_unit
   if is_stopped hadoop; then
     # The unit of an init script stays active after its daemon has exited, so "start" would do nothing.
@@ -78,7 +81,8 @@ start_rust() {
   # After a failed rollback, a process that the shim has started may hold the ports.
   [ -z "$(shim_pids)" ] || stop_rust
   systemctl --quiet enable "$DAEMON"
-  if ! { timeout "$TIMEOUT" systemctl start "$DAEMON" && wait_until "$TIMEOUT" has_finished_starting rust && is_listening rust; }; then
+  if ! { timeout "$TIMEOUT" systemctl start "$DAEMON" && wait_until "$TIMEOUT" has_unit_launched &&
+    wait_until "$TIMEOUT" has_finished_starting rust && is_listening rust; }; then
     fail_with_log "$DAEMON did not start."
   fi
 }

@@ -2,14 +2,19 @@
 - name: Require a healthy cluster
   ansible.builtin.import_tasks: health.yml
 
-- name: Find out whether this is the controller of an active NameNode
+- name: Find out whether this is an active NameNode or its controller
   ansible.builtin.set_fact:
     hdfs_ha_is_active: >-
-      {{ hdfs_ha_daemon == 'zkfc-rs' and 'zkfc-rs' in hdfs_ha_plan.present and hdfs_ha_election[0].may_be_active }}
+      {{ hdfs_ha_daemon != 'journalnode' and 'zkfc-rs' in hdfs_ha_plan.present and hdfs_ha_election[0].may_be_active }}
 
 - name: Change the daemon, unless the standbys must go first
-  when: hdfs_ha_phase == 'actives' or not hdfs_ha_is_active
+  when: hdfs_ha_phase in ['actives', 'active_namenodes'] or not hdfs_ha_is_active
   block:
+    - name: Give the unit the user and the environment of the NameNode
+      ansible.builtin.command: "{{ hdfs_ha_run }} configure_namenode {{ hdfs_ha_daemon }}"
+      when: hdfs_ha_action == 'supervise'
+      changed_when: true
+
     - name: Move the active role to another host
       ansible.builtin.include_tasks: failover.yml
       when: hdfs_ha_is_active and hdfs_ha_action != 'upgrade'

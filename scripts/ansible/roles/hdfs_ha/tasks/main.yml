@@ -6,7 +6,7 @@
 - name: Change the daemon
   ansible.builtin.include_tasks: change.yml
   vars:
-    hdfs_ha_daemon: "{{ 'journalnode' if hdfs_ha_phase == 'journalnodes' else 'zkfc-rs' }}"
+    hdfs_ha_daemon: "{{ hdfs_ha_daemon_of_phase[hdfs_ha_phase] }}"
   when:
     - hdfs_ha_phase != 'preflight'
     - hdfs_ha_daemon in hdfs_ha_remaining

@@ -30,7 +30,7 @@
     dest: "{{ hdfs_ha_script }}"
     mode: "0600"
   vars:
-    hdfs_ha_parts: [discover.sh, environment.sh, units.sh, shim.sh, tools.sh, checks.sh, switch.sh, packages.sh, main.sh]
+    hdfs_ha_parts: [discover.sh, environment.sh, units.sh, shim.sh, tools.sh, checks.sh, switch.sh, namenode.sh, packages.sh, main.sh]
   changed_when: false
   check_mode: false
   diff: false
@@ -40,7 +40,7 @@
 
 - name: Recover from an interrupted run
   ansible.builtin.include_tasks: recover.yml
-  loop: [journalnode, zkfc-rs]
+  loop: "{{ hdfs_ha_daemons_of_action[hdfs_ha_action] }}"
   loop_control:
     loop_var: hdfs_ha_daemon
   vars:
@@ -98,6 +98,11 @@
   loop: "{{ hdfs_ha_tolerated_findings }}"
   loop_control:
     label: "{{ item.what }}"
+
+- name: Point out that fencing by evidence no longer exists
+  ansible.builtin.debug:
+    msg: "{{ hdfs_ha_evidence.warning }}"
+  when: hdfs_ha_evidence.warning | length > 0
 
 - name: Point out that scripts may start Hadoop's daemon again
   ansible.builtin.debug:

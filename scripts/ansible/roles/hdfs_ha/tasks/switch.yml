@@ -28,8 +28,8 @@
       block:
         - name: Query whether the cluster depends on the new daemon
           ansible.builtin.command: >-
-            {{ hdfs_ha_run }} {{ 'health zkfc-rs' if hdfs_ha_daemon == 'zkfc-rs' else 'ok_to_stop ' ~ hdfs_ha_query_daemon }}
-          delegate_to: "{{ inventory_hostname if hdfs_ha_daemon == 'zkfc-rs' else hdfs_ha_query_host }}"
+            {{ hdfs_ha_run }} {{ 'health zkfc-rs' if hdfs_ha_daemon != 'journalnode' else 'ok_to_stop ' ~ hdfs_ha_query_daemon }}
+          delegate_to: "{{ inventory_hostname if hdfs_ha_daemon != 'journalnode' else hdfs_ha_query_host }}"
           register: hdfs_ha_health
           changed_when: false
           failed_when: false
@@ -41,7 +41,7 @@
               HDFS. Repair the cluster, and run the playbook again. The failure was: {{ hdfs_ha_failure }}
           when: >-
             hdfs_ha_health.rc != 0
-            or (hdfs_ha_daemon == 'zkfc-rs' and hdfs_ha_election[0].may_be_active | default(true))
+            or (hdfs_ha_daemon != 'journalnode' and hdfs_ha_election[0].may_be_active | default(true))
 
     - name: Start the previous daemon
       ansible.builtin.include_tasks: start.yml
@@ -52,5 +52,6 @@
       ansible.builtin.fail:
         msg: >-
           {{ hdfs_ha_titles[hdfs_ha_daemon][hdfs_ha_origin] }} is running again on {{ inventory_hostname }}.
-          {{ 'If the shim was active there, it stays deactivated. ' if hdfs_ha_action == 'rollback' }}Correct the problem,
+          {{ 'If the shim was active there, it stays deactivated. ' if hdfs_ha_action == 'rollback'
+             and hdfs_ha_daemon != 'hdfs-ha-namenode' }}Correct the problem,
           and run the playbook again. The failure was: {{ hdfs_ha_failure }}

@@ -67,7 +67,7 @@
 
     - name: Evaluate the checks
       ansible.builtin.set_fact:
-        hdfs_ha_refusal: "{{ hdfs_ha_health_problems or hdfs_ha_inventory_problems or hdfs_ha_check_problems }}"
+        hdfs_ha_refusal: "{{ hdfs_ha_health_problems or hdfs_ha_inventory_problems or hdfs_ha_check_problems or hdfs_ha_evidence.refusal }}"
       vars:
         hdfs_ha_reports: "{{ hdfs_ha_checks.results }}"
         # An installed unit may still lack its drop-in. A migration checks the sandbox after it has written that file.

@@ -25,10 +25,22 @@ hdfs_ha_query_host: "{{ hdfs_ha_reporter if hdfs_ha_is_delegated | bool else inv
 hdfs_ha_query_daemon: "{{ 'zkfc-rs' if hdfs_ha_is_delegated | bool else 'journalnode' }}"
 
 hdfs_ha_target: "{{ 'hadoop' if hdfs_ha_action == 'rollback' else 'rust' }}"
-hdfs_ha_origin: "{{ 'hadoop' if hdfs_ha_action == 'migrate' else 'rust' }}"
+hdfs_ha_origin: "{{ 'hadoop' if hdfs_ha_action in ['migrate', 'supervise'] else 'rust' }}"
 hdfs_ha_titles:
   journalnode: { hadoop: Hadoop's JournalNode, rust: journalnode }
   zkfc-rs: { hadoop: Hadoop's ZKFC, rust: zkfc-rs }
+  hdfs-ha-namenode: { hadoop: Hadoop's own NameNode service, rust: hdfs-ha-namenode }
+hdfs_ha_daemons_of_action:
+  migrate: [journalnode, zkfc-rs]
+  upgrade: [journalnode, zkfc-rs]
+  supervise: [hdfs-ha-namenode]
+  rollback: [hdfs-ha-namenode, journalnode, zkfc-rs]
+hdfs_ha_daemon_of_phase:
+  standby_namenodes: hdfs-ha-namenode
+  active_namenodes: hdfs-ha-namenode
+  journalnodes: journalnode
+  standbys: zkfc-rs
+  actives: zkfc-rs
 
 hdfs_ha_package_patterns:
   deb: "_*_{{ hdfs_ha_host.machine | replace('x86_64', 'amd64') | replace('aarch64', 'arm64') }}.deb"
@@ -83,6 +95,7 @@ hdfs_ha_inventory_problems: "{{ lookup('ansible.builtin.template', 'inventory_pr
 # The last attempt does not fail the query, so that a later task prints the reasons instead of the whole JSON report.
 hdfs_ha_is_last_attempt: "{{ hdfs_ha_health.attempts > hdfs_ha_health_retries | int }}"
 hdfs_ha_election: "{{ lookup('ansible.builtin.template', 'election.j2') | from_yaml }}"
+hdfs_ha_evidence: "{{ lookup('ansible.builtin.template', 'evidence.j2') | from_yaml }}"
 
 # This variable interprets the command results in hdfs_ha_reports.
 hdfs_ha_check_problems: "{{ lookup('ansible.builtin.template', 'check_problems.j2') | default('', true) | trim }}"
