@@ -4,7 +4,7 @@ CHECK_UNIT=/usr/lib/hdfs-ha-quorum/check-unit
 
 test_unit_syntax() {
   local warnings
-  warnings="$(on node1 systemd-analyze verify {journalnode,zkfc-rs,hdfs-archive}.service 2>&1)" || fail "$warnings"
+  warnings="$(on node1 systemd-analyze verify {journalnode,zkfc-rs,hdfs-archive,hdfs-ha-namenode}.service 2>&1)" || fail "$warnings"
   [ -z "$warnings" ] || fail "systemd-analyze reports warnings: $warnings"
 }
 
@@ -132,6 +132,22 @@ test_package_hooks() {
   wait_until "the backup can be restored" on node3 sudo -u hdfs journalnode restore --from /srv/backup --dry-run
   must node3 systemctl stop hdfs-archive
   expect_no_failover
+}
+
+# Follows docs/install.md for the standby's host, and then returns that host to Hadoop's unit.
+test_namenode_unit() {
+  local pid host="$standby" jvm="pgrep -f '[j]ava -Dproc_namenode'"
+  switch_units "$host" hadoop-hdfs-namenode hdfs-ha-namenode
+  wait_for_standby
+  fail_over
+  pid="$(on "$host" "$jvm")"
+  must "$host" kill -KILL "$pid"
+  wait_for_failover
+  wait_until "the NameNode is back as a standby" namenode_satisfies "$host" '.state == "standby"'
+  # The NameNode's user cannot stop a unit, so the stop must work through the PID file.
+  must "$host" sudo -u hdfs hdfs --daemon stop namenode
+  wait_until "the unit is inactive" on "$host" 'systemctl is-active hdfs-ha-namenode | grep -x inactive'
+  switch_units "$host" hdfs-ha-namenode hadoop-hdfs-namenode
 }
 
 test_poweroff() {

@@ -74,8 +74,8 @@ write_configuration() {
   core_settings | to_site_file >"$1/core-site.xml"
   printf '%s\n' "dataDir=$data_dir/zookeeper" clientPort=2181 tickTime=2000 admin.enableServer=false \
     '4lw.commands.whitelist=*' >"$1/zoo.cfg"
-  printf 'export %s\n' JAVA_HOME=/usr/lib/jvm/java "HADOOP_CONF_DIR=$conf_dir" "HADOOP_OPTS='${JVM_OPTIONS[*]}'" \
-    >"$1/hadoop-env.sh"
+  printf 'export %s\n' JAVA_HOME=/usr/lib/jvm/java "HADOOP_CONF_DIR=$conf_dir" \
+    "HADOOP_OPTS=\"${JVM_OPTIONS[*]} -Dhadoop.log.file=\${HADOOP_LOGFILE:-hadoop.log}\"" >"$1/hadoop-env.sh"
   cat >"$1/log4j.properties" <<'EOF'
 hadoop.root.logger=WARN,console
 log4j.rootLogger=${hadoop.root.logger}
@@ -83,6 +83,10 @@ log4j.appender.console=org.apache.log4j.ConsoleAppender
 log4j.appender.console.target=System.err
 log4j.appender.console.layout=org.apache.log4j.PatternLayout
 log4j.appender.console.layout.ConversionPattern=%d{ISO8601} %p %c{2}: %m%n
+log4j.appender.RFA=org.apache.log4j.FileAppender
+log4j.appender.RFA.File=${hadoop.log.dir}/${hadoop.log.file}
+log4j.appender.RFA.layout=org.apache.log4j.PatternLayout
+log4j.appender.RFA.layout.ConversionPattern=%d{ISO8601} %p %c{2}: %m%n
 log4j.logger.org.apache.hadoop.hdfs.server.namenode.FSNamesystem.audit=WARN
 log4j.logger.org.apache.hadoop.util.NativeCodeLoader=ERROR
 EOF

@@ -123,7 +123,7 @@ boot() {
     if [ -d "$directory" ]; then binds+=("--bind-ro=$directory"); fi
   done
   cut_power "$1"
-  spawn_in "/sys/fs/cgroup/$1" "$WORK/$1/console" env SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 \
+  spawn_in "/sys/fs/cgroup/$1" "$WORK/$1/console" env "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=${SYSTEMD_NSPAWN_UNIFIED_HIERARCHY:-1}" \
     systemd-nspawn --boot --directory "$WORK/$1/root" --machine "$1" --register=no --keep-unit --network-bridge=br0 \
     --link-journal=no --resolv-conf=off --timezone=off --console=read-only "${binds[@]}"
   wait_until "$1 has booted" has_booted_or_exited "$1"

@@ -88,7 +88,7 @@ case_wrong_user() {
   repair node2 zkfc-rs
 }
 
-unit_property() { on "$1" systemctl show --value --property "$3" "$2"; }
+unit_property() { on "$1" systemctl show --property "$3" "$2" | cut -d= -f2-; }
 
 case_inherited_settings() {
   assert_equal "the writable paths on node2" "/var/lib/hdfs /mnt/ssd/jn /srv/index" \
@@ -117,7 +117,7 @@ case_shim() {
   local host conf="$hadoop_home/etc/hadoop" pid
   for host in "${nodes[@]}"; do
     hosts copy "$host" "$packages"/hdfs-ha-quorum-shim[-_]*.{deb,rpm} /root
-    if [ "$suite" = tarball ]; then
+    if [ "$style" = tarball ]; then
       on "$host" 'rpm --install --nodeps /root/hdfs-ha-quorum-shim-*.rpm' >"$log" 2>&1
       append "$host" "$conf/hadoop-env.sh" ". $SHIM/hdfs-commands.sh"
     else
