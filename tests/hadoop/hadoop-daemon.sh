@@ -25,7 +25,7 @@ if [[ ! "$startStop" =~ ^($verbs)$ || -z "$command" ]]; then
   echo "usage: hadoop-daemon.sh [--config DIR] $verbs DAEMON" >&2
   exit 1
 fi
-if [[ "$verbs" != *status || -z "$HADOOP_ENV_PROCESSED" ]]; then read_hadoop_env; fi
+if [[ "$verbs" != *status || -z "$HADOOP_ENV_PROCESSED" ]]; then read_hadoop_env "$@"; fi
 : "${HADOOP_IDENT_STRING:=$USER}" "${HADOOP_LOG_DIR:=$home/logs}" "${HADOOP_STOP_TIMEOUT:=5}"
 if [[ "$verbs" == *status ]]; then
   # shellcheck disable=SC2034
