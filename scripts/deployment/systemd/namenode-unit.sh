@@ -143,6 +143,18 @@ case_hadoop_scripts() {
   start_unit "$host"
 }
 
+case_unusable_pid_directory() {
+  local host settings="$hadoop_home/etc/hadoop/hadoop-env.sh"
+  host="$(standby_host)"
+  on "$host" systemctl stop $UNIT
+  append "$host" "$settings" 'HADOOP_PID_DIR=/proc/missing'
+  start_unit "$host"
+  assert_equal "warnings" 1 "$(count_in_journal "$host" 'do not see this NameNode')"
+  on "$host" sed -i '$d' "$settings"
+  on "$host" systemctl stop $UNIT
+  start_unit "$host"
+}
+
 # A NameNode exits at once while the name of a JournalNode does not resolve.
 case_dns_outage() {
   local host delays
@@ -183,6 +195,11 @@ case_start_options() {
   # Without a rollback fsimage, this start fails. A restart without the option would succeed.
   daemon_script "$host" start -rollingUpgrade rollback
   wait_until "the unit gives up" has_more_in_journal "$host" 'is not restarted' 0
+  assert_stays_down "$host" failed
+
+  daemon_script "$host" start -rollingUpgrade started
+  on "$host" "pkill -KILL -f '[r]un-namenode supervise' --oldest"
+  wait_until "the unit gives up" has_more_in_journal "$host" 'is not restarted' 1
   assert_stays_down "$host" failed
 
   daemon_script "$host" start -rollingUpgrade started
