@@ -469,6 +469,12 @@ failed_seeds! {
     controller_hangs_during_its_promotion: 9600479,
         "busy; no lease; demotions of 20 s; sshfence, shell(Fail 2); \
          NameNodeDown(Active) 4.547..28.247; ControllerFrozen(Standby) 4.628..42.425",
+    suspended_namenode_is_killed_before_a_slow_fencing_ends: 9702022,
+        "idle; three NameNodes; sshfence, shell(Fail 0); Partitioned(Active, All, Dropped) 0..170; \
+         ControllerDown(Standby, Stop) 25.195..27.463",
+    both_controllers_start_at_once: 9702159,
+        "idle; ControllerDown(Standby, Crash) 0..25.253; ZooKeeperServerDown(1) 5.295..14.164; \
+         ControllerDown(Active, Crash) 14.345..44.593; ControllerDown(Standby, Crash) 24.823..44.52",
     session_expires_during_a_promotion_that_hangs: 9600031,
         "idle; no lease; sshfence, shell(Fail 7); GcPause(Active) 0..150; \
          ZooKeeperServerDown(2) 2.534..3.075; SessionExpired(Active) 3.971..4.471",
@@ -488,8 +494,9 @@ fn an_outage_that_needs_three_faults_is_accepted() {
 fn archivers_and_interrupted_restores_keep_the_histories_apart() {
     let summary = simulate(&["--archive", "--seeds", "50", "--max-failures", "1"]);
     assert!(summary.contains("50 seeds, 0 failed"));
-    // A needless timeline, a false report of --verify, and an archiver that sleeps through a restore.
-    for seed in ["471", "553", "9400234"] {
+    // A needless timeline, a false report of --verify, an archiver that sleeps through a restore,
+    // and a repair with a segment of an interrupted restore.
+    for seed in ["471", "553", "9400234", "9400593"] {
         assert!(simulate(&["--archive", "--first", seed, "--seeds", "1"]).contains(" 0 failed"));
     }
     assert_eq!(simulate(&["--archive", "--seed", "1"]), simulate(&["--archive", "--seed", "1"]));

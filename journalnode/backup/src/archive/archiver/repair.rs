@@ -68,7 +68,7 @@ impl Repair {
         let Some(oldest) = catalog.images.first().map(|image| image.txid) else { return Ok(()) };
         let listing = journal.list(oldest.next(), false).await?;
         let is_due = |segment: &Segment| {
-            // A segment that covers only part of an archived segment was written by a restore.
+            // A segment with other boundaries than the archived segment was written by a restore.
             let needs_check = |piece: &Piece| {
                 (piece.first, Some(piece.last)) == (segment.first, segment.last)
                     && !self.intact.contains(&piece.first)
@@ -82,11 +82,12 @@ impl Repair {
     }
 }
 
-/// Returns the archived segment that contains all transactions of `segment`, which is stored on a
+/// Returns the last archived segment that has transactions of `segment`, which is stored on a
 /// JournalNode.
 fn stored<'a>(catalog: &'a Catalog, segment: &Segment) -> Option<&'a Piece> {
-    let (first, last) = (segment.first, segment.last?);
-    catalog.replacement(&Piece { first, last, is_finished: false, bytes: 0, written_ms: 0 })
+    let last = segment.last?;
+    let earlier = &catalog.pieces[..catalog.pieces.partition_point(|piece| piece.first <= last)];
+    earlier.iter().rfind(|piece| piece.is_finished).filter(|piece| piece.last >= segment.first)
 }
 
 async fn check(follower: &mut Follower, journal: &JournalSource, segment: &Segment) -> Result<()> {

@@ -76,7 +76,9 @@ impl InPlaceRestore<'_> {
         }
         self.ensure_namenodes_stopped().await?.iter().for_each(say);
         // A NameNode that is waiting for its restart looks stopped.
-        say("If systemd runs the NameNodes, their units must be disabled and stopped on all hosts.");
+        say(
+            "If systemd runs the NameNodes, their units must be disabled and stopped on all hosts.",
+        );
         say("See \"Keep a NameNode from starting\" in docs/install.md.");
         let mut pending = match interrupted {
             Some(pending) => {

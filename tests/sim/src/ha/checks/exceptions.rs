@@ -26,6 +26,7 @@ pub(super) const SLOW_CHECKS: &str = "the checks before a promotion wait for a s
 pub(super) const UNENFORCED_LEASE: &str = "nothing can enforce the lease";
 pub(super) const REQUESTED_FAILOVER: &str = "a requested failover takes place";
 pub(super) const STARTUP_RACE: &str = "fencing races with a starting NameNode";
+pub(super) const ELECTION_RACE: &str = "two controllers start at the same moment";
 pub(super) const PAUSE: &str = "a pause prevents failovers";
 pub(super) const SILENT_NAMENODE: &str = "a new session waits for its silent NameNode";
 pub(super) const AWAITED_QUORUM: &str = "a takeover waits for a journal quorum";
@@ -127,6 +128,9 @@ pub(super) fn for_event(run: Run<'_>, at: Duration, event: Event) -> Option<&'st
     if matches!(event, Event::Demoting(_)) && is_requested(run, role, at) {
         return Some(REQUESTED_FAILOVER);
     }
+    if event == Event::Demoting(role) && has_lost_election_at_start(run, role, at) {
+        return Some(ELECTION_RACE);
+    }
     if event == Event::Lost(role, Loss::KilledByOwnController) && has_blocked_callers(run, role, at)
     {
         return Some(EXPIRED_LEASE);
@@ -165,6 +169,22 @@ pub(super) fn for_event(run: Run<'_>, at: Duration, event: Event) -> Option<&'st
     }
     (event != Event::Lost(role, Loss::NoQuorum) && looked_powered_off(run, role, at))
         .then_some(PARTITIONED_HOST)
+}
+
+/// Whether the lock was free, and the winner's controller has started just before that of `role`.
+fn has_lost_election_at_start(run: Run<'_>, role: Role, at: Duration) -> bool {
+    let margin = seconds(1) / 2;
+    let started_near = |role: Role| {
+        run.schedule.faults.iter().find_map(|TimedFault(fault, span)| {
+            let is_down = matches!(fault, Fault::ControllerDown(it, _) if *it == role);
+            (is_down && span.end.abs_diff(at) < margin).then_some(span.end)
+        })
+    };
+    let Some(own_start) = started_near(role) else { return false };
+    Role::ALL.into_iter().filter_map(started_near).any(|start| {
+        start < own_start
+            && run.record.sample_before(start).is_some_and(|it| it.lock_holder.is_none())
+    })
 }
 
 /// Whether a NameNode has been suspended for a minute, by a clock that may run 5 % fast.
@@ -346,8 +366,13 @@ pub(super) fn for_downtime(run: Run<'_>, sample: &Sample) -> Option<&'static str
         return Some(SILENT_NAMENODE);
     }
     let recent = run.record.recent_samples(sample.at, 2);
+    let is_released = |role: Role| {
+        let killed_at = run.record.last(Event::Lost(role, Loss::KilledByOwnController), sample.at);
+        killed_at
+            .is_some_and(|at| has_blocked_callers(run, role, at) && served_at(run, sample) < at)
+    };
     let lacks_lease = |role: Role| {
-        sample.service(role) == Service::Frozen
+        (sample.service(role) == Service::Frozen || is_released(role))
             && recent.iter().any(|it| !it.host(role).reaches_journal)
             && recent.iter().any(|it| !it.host(role).reaches_zookeeper)
     };
