@@ -70,9 +70,6 @@ fn with_the_advised_keys_a_write_outlasts_a_reboot_and_the_safe_mode() {
     WorkDir::run("failover.waiting_clients.keys", |root| {
         let mut site = Site::new();
         for (key, value) in settings_for_daemons("2.7.7", false).context("no advice")? {
-            if std::env::var("OMIT").is_ok_and(|it| it == key) {
-                continue;
-            } // TEMP
             site.set(key, value);
         }
         let mut hosts = start(root, &mut site)?;

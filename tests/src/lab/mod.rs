@@ -110,8 +110,11 @@ impl Lab {
     /// Disconnects the host, and discards its processes and connections without telling any peer.
     pub fn power_off(&self, name: &str) -> Result<()> {
         self.cut(name)?;
-        kill_processes(&self.host(name)?.namespace)?;
-        self.reset_connections(name, "dport > :0")
+        let namespace = &self.host(name)?.namespace;
+        kill_processes(namespace)?;
+        self.reset_connections(name, "dport > :0")?;
+        // The resets are waiting for ARP, and would be delivered if the host returned at once.
+        ip(&["-n", namespace, "neigh", "flush", "all"])
     }
 
     /// Aborts the host's TCP connections that match a filter in the syntax of `ss`.
