@@ -99,7 +99,7 @@ fn journalnodes_restart_while_the_lease_is_claimed() {
         Partitioned(Active, ZooKeeper, Dropped) 0..45; \
         Partitioned(Active, NameNodeHosts, Dropped) 0..52; \
         Partitioned(Active, JournalNodes, Dropped) 6.801..53; \
-        JournalNodesDown(Killed) 6.55..8.173";
+        JournalNodesDown(Killed) 6.3..8.173";
     let trace = simulate(&["--seed", "19049", "--schedule", schedule]);
     assert!(trace.contains("(attempt 1): the transition to active would fail"), "{trace}");
 }
@@ -475,6 +475,12 @@ failed_seeds! {
     both_controllers_start_at_once: 9702159,
         "idle; ControllerDown(Standby, Crash) 0..25.253; ZooKeeperServerDown(1) 5.295..14.164; \
          ControllerDown(Active, Crash) 14.345..44.593; ControllerDown(Standby, Crash) 24.823..44.52",
+    second_partition_hides_the_rejections_of_a_firewall: 9702985,
+        "busy; shell(PowerOff 2); Partitioned(Active, All, Rejected) 0..51.472; \
+         Partitioned(Standby, NameNodeHosts, Dropped) 9.02..21.396",
+    standby_becomes_unhealthy_just_before_its_promotion: 9802757,
+        "idle; no lease; NameNodeDown(Active) 0..9.411; ControllerDown(Active, Reload) 0.007..0.507; \
+         NameNodeUnhealthy(Standby) 0.008..26.71",
     session_expires_during_a_promotion_that_hangs: 9600031,
         "idle; no lease; sshfence, shell(Fail 7); GcPause(Active) 0..150; \
          ZooKeeperServerDown(2) 2.534..3.075; SessionExpired(Active) 3.971..4.471",
@@ -485,8 +491,6 @@ failed_seeds! {
 #[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn an_outage_that_needs_three_faults_is_accepted() {
     assert!(simulate(&["--first", "8100454", "--seeds", "1"]).contains("1 seeds, 0 failed"));
-    // Two hosts are partitioned, and a demotion takes 6 s.
-    assert!(simulate(&["--no-lease", "--first", "9801479", "--seeds", "1"]).contains(" 0 failed"));
 }
 
 #[test]

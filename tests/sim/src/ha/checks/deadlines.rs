@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use failover::simulation::ControllerEvent::{LockCreated, PromotionDecided, SessionOpened};
-use test_support::fault::{Fault, Role, Shutdown};
+use test_support::fault::{Fault, Packets, Role, Shutdown};
 
 use super::actions::{SPARED_SECONDS, is_silent_host};
 use super::leases::{BindingLease, binding_leases, must_have_lease};
@@ -100,7 +100,13 @@ struct Takeover<'a> {
 impl Takeover<'_> {
     /// Returns the time that slow servers cost, and that a silent host gets before a script.
     fn unavoidable_wait(&self, sample: &Sample) -> Duration {
-        let is_silent = |old| is_silent_host(self.run, sample, self.candidate, old);
+        // A second partition may drop the packets with which a firewall rejects the connection.
+        let drops = |fault| matches!(fault, Fault::Partitioned(_, _, Packets::Dropped));
+        let is_silent = |old: Role| {
+            is_silent_host(self.run, sample, self.candidate, old)
+                || !sample.host(self.candidate).reaches_host[old as usize]
+                    && self.run.schedule.faults_at(sample.at).any(drops)
+        };
         let attempts = u32::from(sample.breadcrumb.is_some_and(is_silent));
         time_before_script(self.run.schedule.fencing) * attempts
             + self.run.delay(sample.at, |_| true) * SLOW_STEPS

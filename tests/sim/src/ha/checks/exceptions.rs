@@ -155,7 +155,7 @@ pub(super) fn for_event(run: Run<'_>, at: Duration, event: Event) -> Option<&'st
     let promoting_since = run.record.last(Event::Promoting(role), at);
     let has_failed_in_promotion = run.spans(Fault::NameNodeUnhealthy(role)).any(|span| {
         promoting_since.is_some_and(|since| since.abs_diff(span.start) < seconds(1) / 2)
-            && (span.start..span.start + seconds(2)).contains(&at)
+            && (span.start..span.end + seconds(2)).contains(&at)
     });
     if event == Event::Demoting(role) && has_failed_in_promotion {
         return Some(UNLUCKY_TAKEOVER);
@@ -372,7 +372,9 @@ pub(super) fn for_downtime(run: Run<'_>, sample: &Sample) -> Option<&'static str
             .is_some_and(|at| has_blocked_callers(run, role, at) && served_at(run, sample) < at)
     };
     let lacks_lease = |role: Role| {
-        (sample.service(role) == Service::Frozen || is_released(role))
+        let is_suspended =
+            sample.service(role) == Service::Frozen && run.record.is_suspended(role, sample.at);
+        (is_suspended || is_released(role))
             && recent.iter().any(|it| !it.host(role).reaches_journal)
             && recent.iter().any(|it| !it.host(role).reaches_zookeeper)
     };
