@@ -45,7 +45,8 @@ final class OutageProbe {
     synchronized String describe() {
       long now = System.nanoTime();
       long oldest = begunNanos.values().stream().min(Long::compare).orElse(now);
-      return longestMs + " " + longestEndedAtMs + " " + (now - oldest) / 1_000_000;
+      // A write may have begun since `now`.
+      return longestMs + " " + longestEndedAtMs + " " + Math.max(0, now - oldest) / 1_000_000;
     }
   }
 
