@@ -239,7 +239,7 @@ async fn replace_silent_controller(
     let renewed = async {
         run_for(WITHDRAWAL_DELAY).await;
         keeper.renew_copy(leased).await;
-        pending().await
+        pending::<()>().await;
     };
     let killed = async {
         run_for(timeout).await;
@@ -257,7 +257,7 @@ async fn replace_silent_controller(
         () = withdrawn => {}
         () = renewed => {}
     }
-    pending().await
+    pending::<()>().await;
 }
 
 /// Waits until this process has been running for a duration. If the whole host or cgroup was
