@@ -144,6 +144,8 @@ fn unchecked_condition(
         || standbys(info).any(|node| node.skips_fencing_of(active));
     if !can_fence {
         Some("fencing works, but its controller reports no successful fencing test")
+    } else if standbys(info).all(denies_health_check) {
+        Some("its controller is an HDFS superuser. That standby denies this user's health check")
     } else if standbys(info).all(|node| node.controller.is_hadoop()) {
         Some("its host can read the journal, which Hadoop's ZKFC does not test")
     } else if !standbys(info).any(|node| node.progress.is_ok()) {
@@ -151,6 +153,11 @@ fn unchecked_condition(
     } else {
         info.election.is_err().then_some("automatic failover is not paused, which is unknown")
     }
+}
+
+/// A controller whose health checks are denied too never joins the election.
+fn denies_health_check(node: &NameNodeInfo) -> bool {
+    node.health.as_ref().is_err_and(|error| error.kind == PollErrorKind::Denied)
 }
 
 /// Whether a new writer finds a quorum among the JournalNodes whose addresses remain; `None` if
@@ -340,6 +347,12 @@ mod tests {
             (ensemble.servers[0].address, ensemble.voters_up) = ("nn01:2181".into(), Some(2));
         });
         assert_eq!([shared_journalnode, shared_zookeeper], [[Good, Doubtful]; 2]);
+    }
+
+    #[test]
+    fn a_standby_that_denies_the_health_check_is_not_promised_to_take_over() {
+        let denied = PollError::new(PollErrorKind::Denied, "");
+        assert_eq!(predicted(|ns, _| ns.namenodes[1].health = Err(denied)), [Unknown, Unknown]);
     }
 
     #[test]
