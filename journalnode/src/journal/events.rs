@@ -2,6 +2,7 @@ use std::net::SocketAddr;
 use std::time::{Duration, SystemTime};
 
 use hadoop_process::plural::counted;
+use hadoop_process::tools::size;
 use journalnode_log::engine::{Effect, Outcome, Rejoin, SegmentDamage};
 use journalnode_log::types::SegmentFile;
 use tracing::field::display;
@@ -87,9 +88,9 @@ impl Journal {
         if let Ok(free_bytes) = self.files.free_space_bytes()
             && free_bytes < self.options.reserve_bytes
         {
-            warn!(journal = %self.id, "only {} MiB are free in {}, which is less than \
+            warn!(journal = %self.id, "only {} are free in {}, which is less than \
                 dfs.journalnode.free-space.reserve.bytes. Free some disk space before writes fail",
-                free_bytes >> 20, self.files.root().display());
+                size(free_bytes), self.files.root().display());
         }
     }
 

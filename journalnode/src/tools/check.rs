@@ -25,6 +25,7 @@ use hadoop_ipc::server::ServiceLevel;
 use hadoop_process::host::files::{existing_parent, explain, ownership};
 use hadoop_process::host::ports::{JOURNALNODE, Kind, Process, overlap};
 use hadoop_process::tools::ToolExit;
+use hadoop_process::tools::size;
 use hadoop_security::{CachedGroups, RpcService, SystemGroups, check_sasl_whitelist};
 use journalnode_client::command::{block_on, failed, parse_generic};
 use journalnode_log::storage::lock::holder;
@@ -350,7 +351,7 @@ fn check_edits(checked: &Checked, settings: &Settings, directory: &Path) -> Find
     let owner = ownership(existing).unwrap_or_else(|error| error.to_string());
     let free = statvfs(existing).map(|found| found.f_bavail * found.f_frsize).unwrap_or(0);
     let content = if has_journal(directory) { "" } else { "; contains no journal" };
-    let found = format!("{prefix}{owner}; {} MiB free{content}", free >> 20);
+    let found = format!("{prefix}{owner}; {} free{content}", size(free));
     if settings.journals.temporary_dir.as_deref() == Some(directory) {
         let found = format!(
             "{found}; {EDITS_DIR} is not set. A reboot may delete the journals in this directory, \

@@ -6,6 +6,7 @@ use clap::Args;
 use hadoop_process::plural::counted;
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::progress::Progress;
+use hadoop_process::tools::size;
 use hadoop_process::tools::terminal::{OutputStyle, Tone, printable};
 use hadoop_proto::inspect::v1::scrub_finding::Verdict;
 use hadoop_proto::inspect::v1::scrub_response::Event;
@@ -71,7 +72,12 @@ impl ScrubArgs {
         while let Some(answer) = events.message().await.map_err(interrupted)? {
             match answer.event {
                 Some(Event::Progress(so_far)) => {
-                    progress.scrubbed(so_far.segments, so_far.segments_to_check, so_far.bytes);
+                    let stage = format!("segments, {}", size(so_far.bytes));
+                    progress.counted(
+                        so_far.segments as usize,
+                        so_far.segments_to_check as usize,
+                        &stage,
+                    );
                 }
                 Some(Event::Finding(finding)) => {
                     progress.clear();
@@ -142,9 +148,9 @@ fn finding_json(finding: &ScrubFinding) -> Value {
 fn summary_text(summary: &ScrubSummary) -> String {
     let ScrubSummary { segments, bytes, damaged, healed, unknown } = *summary;
     format!(
-        "{}, {} MiB read: {damaged} damaged, {healed} of them healed; {unknown} could not be read",
+        "{}, {} read: {damaged} damaged, {healed} of them healed; {unknown} could not be read",
         counted(segments, "segment"),
-        bytes >> 20
+        size(bytes)
     )
 }
 

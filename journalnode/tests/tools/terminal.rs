@@ -13,7 +13,7 @@ use super::quorum::{ALL, Quorum};
 use super::support::bare_command;
 
 /// Removes the progress line.
-const CLEAR: &str = "\r\u{1b}[K";
+const CLEAR: &str = "\r\u{1b}[2K";
 
 /// Runs a tool whose standard error is a terminal of this width, and its standard output too
 /// unless it goes into a file. Returns all that the terminal got.

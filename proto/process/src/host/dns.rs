@@ -10,6 +10,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use itertools::Itertools;
+use simple_dns::{CLASS, Name, Packet, PacketFlag, Question, RCODE, TYPE, header_buffer};
 
 const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
 const DNS_PORT: u16 = 53;
@@ -17,24 +18,18 @@ const DNS_PORT: u16 = 53;
 /// The maximum number of name servers that glibc uses.
 const MAX_SERVERS: usize = 3;
 
-/// Record types and response codes of RFC 1035.
-const TYPE_A: u8 = 1;
-const TYPE_PTR: u8 = 12;
-const NOERROR: u8 = 0;
-const NXDOMAIN: u8 = 3;
-
 /// Whether a "no such name" result for a host name is definitive, rather than caused by a DNS
 /// outage. Blocks.
 pub fn is_name_absent(name: &str) -> bool {
-    is_absent(name, TYPE_A)
+    is_absent(name, TYPE::A)
 }
 
 /// Whether a "no such name" result for a reverse lookup is definitive. Blocks.
 pub(crate) fn is_reverse_name_absent(address: IpAddr) -> bool {
-    is_absent(&reverse_name(address), TYPE_PTR)
+    is_absent(&reverse_name(address), TYPE::PTR)
 }
 
-fn is_absent(name: &str, record_type: u8) -> bool {
+fn is_absent(name: &str, record_type: TYPE) -> bool {
     let read = |path| fs::read_to_string(path).unwrap_or_default();
     if !hides_dns_failures(&read("/etc/nsswitch.conf")) {
         return true;
@@ -110,35 +105,28 @@ enum Reply {
 
 /// Sends one query, and reads only the header of the reply. A response code such as `SERVFAIL` is
 /// an error.
-fn query(server: SocketAddr, name: &str, record_type: u8) -> io::Result<Reply> {
-    let id: [u8; 2] = rand::random();
-    // The header requests recursion and announces one question.
-    let mut message = [&id[..], &[1, 0, 0, 1, 0, 0, 0, 0, 0, 0]].concat();
-    for label in name.split_terminator('.') {
-        message.push(u8::try_from(label.len()).map_err(io::Error::other)?);
-        message.extend(label.as_bytes());
-    }
-    message.extend([0, 0, record_type, 0, 1]);
+fn query(server: SocketAddr, name: &str, record_type: TYPE) -> io::Result<Reply> {
+    let mut message = Packet::new_query(rand::random());
+    message.set_flags(PacketFlag::RECURSION_DESIRED);
+    let name = Name::new(name).map_err(io::Error::other)?;
+    message.questions.push(Question::new(name, record_type.into(), CLASS::IN.into(), false));
     let any: IpAddr =
         if server.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
     let socket = UdpSocket::bind((any, 0))?;
     socket.connect(server)?;
     socket.set_read_timeout(Some(REPLY_TIMEOUT))?;
-    socket.send(&message)?;
+    socket.send(&message.build_bytes_vec().map_err(io::Error::other)?)?;
     let mut header = [0; 12];
     let length = socket.recv(&mut header)?;
-    parse_reply(&header[..length], id).ok_or_else(|| io::ErrorKind::InvalidData.into())
+    parse_reply(&header[..length], message.id()).ok_or_else(|| io::ErrorKind::InvalidData.into())
 }
 
-fn parse_reply(header: &[u8], id: [u8; 2]) -> Option<Reply> {
-    let &[flags, code, _, _, answers_high, answers_low, ..] = header.strip_prefix(&id)? else {
-        return None;
-    };
-    let is_truncated = flags & 0x02 != 0;
-    match code & 0x0f {
-        NXDOMAIN => Some(Reply::Absent),
-        NOERROR if answers_high | answers_low == 0 && !is_truncated => Some(Reply::Absent),
-        NOERROR => Some(Reply::Exists),
+fn parse_reply(header: &[u8], id: u16) -> Option<Reply> {
+    let has_answers = header_buffer::answers(header).ok()? > 0;
+    let is_truncated = header_buffer::has_flags(header, PacketFlag::TRUNCATION).ok()?;
+    match header_buffer::rcode(header).ok().filter(|_| header_buffer::id(header) == Ok(id))? {
+        RCODE::NoError if has_answers || is_truncated => Some(Reply::Exists),
+        RCODE::NoError | RCODE::NameError => Some(Reply::Absent),
         _ => None,
     }
 }
@@ -174,14 +162,14 @@ mod tests {
     #[test]
     fn only_a_negative_reply_confirms_that_a_name_is_absent() {
         let reply =
-            |flags, code, answers| parse_reply(&[7, 7, flags, code, 0, 1, 0, answers], [7; 2]);
+            |flags, code, answers| parse_reply(&[7, 7, flags, code, 0, 1, 0, answers], 0x0707);
         assert_eq!(reply(0x81, 0x83, 0), Some(Reply::Absent));
         assert_eq!(reply(0x81, 0x80, 0), Some(Reply::Absent));
         assert_eq!(reply(0x81, 0x80, 1), Some(Reply::Exists));
         assert_eq!(reply(0x83, 0x80, 0), Some(Reply::Exists));
         assert_eq!(reply(0x81, 0x82, 0), None);
-        assert_eq!(parse_reply(&[7, 8, 0x81, 0x83, 0, 1, 0, 0], [7; 2]), None);
-        assert_eq!(parse_reply(&[7, 7, 0x81], [7; 2]), None);
+        assert_eq!(parse_reply(&[7, 8, 0x81, 0x83, 0, 1, 0, 0], 0x0707), None);
+        assert_eq!(parse_reply(&[7, 7, 0x81], 0x0707), None);
     }
 
     #[test]

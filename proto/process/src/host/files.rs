@@ -1,7 +1,8 @@
-//! Explains permission errors on files and directories.
+//! Reads small files within a limit, and explains permission errors on files and directories.
 
 use std::{
-    fs, io,
+    fs,
+    io::{self, Read},
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
 };
@@ -13,6 +14,28 @@ use rustix::{
 };
 
 use super::user_name;
+use crate::tools::size;
+
+/// The maximum size of a file that is read into memory. Hadoop's own hdfs-default.xml has 0.25 MB.
+pub const MAX_FILE_BYTES: u64 = 16 << 20;
+
+/// Reads a whole file, unless it is larger than [`MAX_FILE_BYTES`]. The size is counted while
+/// reading, because a device such as `/dev/zero` reports none.
+pub fn read_small(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    fs::File::open(path)?.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 > MAX_FILE_BYTES {
+        let limit = size(MAX_FILE_BYTES);
+        let message = format!("the file is larger than {limit}; check that it is the right file");
+        return Err(io::Error::new(io::ErrorKind::FileTooLarge, message));
+    }
+    Ok(bytes)
+}
+
+/// Like [`read_small`], for UTF-8 text.
+pub fn read_small_text(path: impl AsRef<Path>) -> io::Result<String> {
+    io::read_to_string(read_small(path)?.as_slice())
+}
 
 /// Adds to a permission error what an operator needs to fix it: the owner of the path, the user of
 /// this process, and a command that grants access.
@@ -106,6 +129,12 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     use super::*;
+
+    #[test]
+    fn an_endless_file_is_refused() {
+        assert_eq!(read_small("/dev/zero").unwrap_err().kind(), io::ErrorKind::FileTooLarge);
+        assert_eq!(read_small_text("/dev/null").unwrap(), "");
+    }
 
     fn denied(path: &Path) -> String {
         explain(path, io::ErrorKind::PermissionDenied.into()).to_string()

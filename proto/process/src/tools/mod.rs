@@ -1,5 +1,5 @@
 //! The code shared by the command-line tools of `journalnode` and `zkfc-rs`: exit statuses,
-//! messages, time formats, tables and terminal output.
+//! messages, sizes, time formats, tables and terminal output.
 
 pub mod progress;
 pub mod shell;
@@ -9,6 +9,11 @@ pub mod time;
 
 use std::fmt::Display;
 use std::{io, process::ExitCode};
+
+/// Formats a size in the largest binary unit in which the value is at least 1, as in `1.5 GiB`.
+pub fn size(bytes: u64) -> impl Display {
+    bytesize::ByteSize(bytes).display().iec()
+}
 
 /// The outcome of a tool, as its exit status reports it to scripts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

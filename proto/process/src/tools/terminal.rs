@@ -50,7 +50,7 @@ impl OutputStyle {
 }
 
 /// Returns the width in columns, if the stream is a terminal that reports its size.
-pub fn columns(terminal: impl AsFd) -> Option<usize> {
+fn columns(terminal: impl AsFd) -> Option<usize> {
     let size = tcgetwinsize(terminal).ok()?;
     Some(usize::from(size.ws_col)).filter(|columns| *columns > 0)
 }
