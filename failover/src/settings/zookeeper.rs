@@ -1,6 +1,6 @@
+use std::fmt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use std::{fmt, fs};
 
 use hadoop_conf::keystore::Passwords;
 use hadoop_conf::{ConfError, Configuration, Fallbacks, HostPort};
@@ -21,9 +21,6 @@ pub(crate) const ZOOKEEPER_PORT: u16 = 2181;
 const SESSION_TIMEOUT_MS: i32 = 10_000;
 
 const OPERATION_RETRIES: i32 = 3;
-
-/// The maximum size of an `@file`, in bytes.
-const MAX_SECRET_BYTES: u64 = 1 << 20;
 
 /// Reads the settings in Hadoop's order: ACL, credentials, ensemble, timeout, certificates.
 pub(super) fn settings(
@@ -99,12 +96,7 @@ pub(super) fn read_secret(key: &'static str, path: &Path) -> Result<String, Star
             "{reason}; the file must be UTF-8 text and readable by the controller's user"
         ),
     };
-    let unread = |error| failure(files::explain(path, error).to_string());
-    let length = fs::metadata(path).map_err(unread)?.len();
-    if length > MAX_SECRET_BYTES {
-        return Err(failure(format!("the file is larger than {MAX_SECRET_BYTES} bytes")));
-    }
-    fs::read_to_string(path).map_err(unread)
+    files::read_small_text(path).map_err(|error| failure(files::explain(path, error).to_string()))
 }
 
 fn quorum(conf: &Configuration) -> Result<String, StartFailure> {

@@ -120,3 +120,16 @@ fn check_looks_for_sinks_in_the_files_that_hadoop_reads() {
     let unreadable = sinks_row(&[includes]).unwrap();
     assert!(unreadable["found"].as_str().unwrap().starts_with("cannot read"), "{unreadable:#}");
 }
+
+#[test]
+fn check_refuses_an_endless_metrics_file_and_a_long_chain_of_includes() {
+    let chain: Vec<_> = (0..300).map(|n| (n.to_string(), format!("include = {}", n + 1))).collect();
+    let chain = chain.iter().map(|(name, text)| (name.as_str(), text.as_str()));
+    let chain: Vec<_> = chain.chain([(SHARED_FILE, "include = 0")]).collect();
+    let endless = [(SHARED_FILE, "include = /dev/zero")];
+    for (files, reason) in [(&chain[..], "more than 256 files"), (&endless, "larger than 16.0 MiB")]
+    {
+        let row = sinks_row(files).unwrap();
+        assert!(row["found"].as_str().unwrap().contains(reason), "{row:#}");
+    }
+}

@@ -1,9 +1,10 @@
 use std::{collections::HashMap, path::Path, sync::LazyLock};
 
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
+use hadoop_process::host::files::MAX_FILE_BYTES;
 use regex::Regex;
 
-use super::error::{ConfError, MAX_FILE_BYTES};
+use super::error::{ConfError, MAX_EXPANSIONS};
 
 /// Decodes an XML file in the encoding that its first bytes indicate. Invalid UTF-8 is an error. In
 /// any other encoding, invalid bytes, which usually occur in comments, become U+FFFD as in Java.
@@ -100,26 +101,28 @@ impl Entities {
         self.external.get(href).map(String::as_str)
     }
 
-    /// Whether `text` would exceed the size limit of a site file after entity expansion. The XML
-    /// parser limits the nesting of entities, but not the size of the result.
+    /// Whether `text` would need too many expansions, or would then exceed the size limit of a site
+    /// file. The XML parser limits only the nesting of entities.
     pub(super) fn expand_too_far(&self, text: &str) -> bool {
-        let mut sizes: HashMap<&str, u64> = HashMap::new();
-        for _ in 0..MAX_DEPTH {
-            sizes = self
-                .by_name
-                .iter()
-                .map(|(name, value)| (name.as_str(), size(value, &sizes)))
-                .collect();
-        }
-        !self.by_name.is_empty() && size(text, &sizes) > MAX_FILE_BYTES
+        !self.by_name.is_empty()
+            && (self.total(text, str::len) > MAX_FILE_BYTES
+                || self.total(text, |_| 1) > MAX_EXPANSIONS + 1)
     }
-}
 
-/// Returns the size of a text after expansion, given the size of each entity.
-fn size(text: &str, entities: &HashMap<&str, u64>) -> u64 {
-    let references = REFERENCE.captures_iter(text);
-    let sizes = references.map(|reference| entities.get(&reference[1]).copied().unwrap_or(0));
-    sizes.fold(text.len() as u64, u64::saturating_add)
+    /// Adds up the weight of `text` and of each entity that is expanded in it.
+    fn total(&self, text: &str, weight: fn(&str) -> usize) -> u64 {
+        let total = |text: &str, entities: &HashMap<&str, u64>| {
+            let references = REFERENCE.captures_iter(text);
+            let totals = references.filter_map(|reference| entities.get(&reference[1]).copied());
+            totals.fold(weight(text) as u64, u64::saturating_add)
+        };
+        let mut totals = HashMap::new();
+        for _ in 0..MAX_DEPTH {
+            let entities = self.by_name.iter();
+            totals = entities.map(|(name, value)| (name.as_str(), total(value, &totals))).collect();
+        }
+        total(text, &totals)
+    }
 }
 
 #[cfg(test)]

@@ -1,9 +1,13 @@
 use std::{io, path::PathBuf};
 
+use hadoop_process::host::files::MAX_FILE_BYTES;
+
 use crate::keystore::KeyStoreError;
 
-/// The maximum size of a configuration file, in bytes. Hadoop's own hdfs-default.xml is 0.25 MB.
-pub const MAX_FILE_BYTES: u64 = 16 << 20;
+/// The maximum numbers of entities that a file declares, and of their expansions. The XML parser
+/// searches all declarations for each expansion. Hadoop's parser has the same limit for expansions.
+pub(crate) const MAX_ENTITIES: usize = 1000;
+pub(crate) const MAX_EXPANSIONS: u64 = 100_000;
 
 /// The maximum size of a site file together with all that it includes, in bytes.
 pub(crate) const MAX_TOTAL_BYTES: usize = 64 << 20;
@@ -122,16 +126,6 @@ pub enum ConfError {
         /// The I/O error.
         source: io::Error,
     },
-    /// The file is larger than [`MAX_FILE_BYTES`].
-    #[error(
-        "configuration file {} is larger than {MAX_FILE_BYTES} bytes; check that it is the right \
-         file",
-        path.display()
-    )]
-    TooLarge {
-        /// The file.
-        path: PathBuf,
-    },
     /// The file is not valid UTF-8, and declares no other encoding.
     #[error(
         "configuration file {} contains invalid UTF-8 at byte {offset}; save the file as UTF-8, \
@@ -156,10 +150,10 @@ pub enum ConfError {
         /// The declared name.
         name: String,
     },
-    /// The file's entities expand to more than [`MAX_FILE_BYTES`].
+    /// The file has too many entities, or they expand too far.
     #[error(
-        "the entities (<!ENTITY>) in configuration file {} expand to more than {MAX_FILE_BYTES} \
-         bytes; check that it is the right file",
+        "configuration file {} declares more than {MAX_ENTITIES} entities (<!ENTITY>), uses them \
+         more than {MAX_EXPANSIONS} times, or expands to more than {MAX_FILE_BYTES} bytes; check that it is the right file",
         path.display()
     )]
     EntitiesRefused {

@@ -38,8 +38,7 @@ pub use advice::fallbacks::Fallbacks;
 pub use configuration::{Configuration, Property};
 pub use environment::Environment;
 pub use error::{
-    ConfError, MAX_FILE_BYTES, MAX_INCLUDE_DEPTH, MAX_INCLUDES, MAX_SUBSTITUTIONS, ProviderProblem,
-    Warning,
+    ConfError, MAX_INCLUDE_DEPTH, MAX_INCLUDES, MAX_SUBSTITUTIONS, ProviderProblem, Warning,
 };
 pub use generic_options::GenericOptions;
 pub use own_journal::{JournalLookupError, own_journal};

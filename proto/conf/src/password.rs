@@ -1,8 +1,9 @@
 use std::{
-    fs, io,
+    io,
     path::{Path, PathBuf},
 };
 
+use hadoop_process::host::files;
 use url::Url;
 
 use super::error::{STORE_PASSWORD, STORE_PASSWORD_FILE, STORE_PASSWORD_VARIABLE};
@@ -64,7 +65,7 @@ impl Configuration {
         }
         let Some(name) = file else { return Ok(STORE_PASSWORD.to_owned()) };
         let path = self.conf_dir().unwrap_or(Path::new("")).join(name);
-        match fs::read_to_string(&path) {
+        match files::read_small_text(&path) {
             Ok(text) => Ok(text.trim().to_owned()),
             Err(source) => Err(ProviderProblem::StorePassword { path, source }),
         }

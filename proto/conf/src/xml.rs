@@ -1,5 +1,3 @@
-use std::fs::File;
-use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use hadoop_process::host::files;
@@ -7,7 +5,7 @@ use roxmltree::{Document, Node, ParsingOptions};
 use url::Url;
 
 use super::encoding::{Entities, decode};
-use super::error::{ConfError, MAX_FILE_BYTES, MAX_INCLUDE_DEPTH, MAX_INCLUDES, MAX_TOTAL_BYTES};
+use super::error::{ConfError, MAX_ENTITIES, MAX_INCLUDE_DEPTH, MAX_INCLUDES, MAX_TOTAL_BYTES};
 use super::values::java_trim;
 
 /// One `<property>` element. Properties are kept in file order. A property without a value only
@@ -50,9 +48,13 @@ pub(super) fn parse_properties(
     path: &Path,
     includes: &mut dyn Includes,
 ) -> Result<Vec<ParsedProperty>, ConfError> {
+    let refusal = || ConfError::EntitiesRefused { path: path.to_owned() };
+    if text.matches("<!ENTITY").count() > MAX_ENTITIES {
+        return Err(refusal());
+    }
     let entities = Entities::read(text, |href| includes.entity(href))?;
     if entities.expand_too_far(text) {
-        return Err(ConfError::EntitiesRefused { path: path.to_owned() });
+        return Err(refusal());
     }
     let external = |_public: Option<&str>, href: &str| Ok(entities.external(href));
     let options = ParsingOptions {
@@ -285,21 +287,14 @@ impl Includes for ResourceReader<'_> {
 }
 
 fn read_text(path: &Path) -> Result<Option<String>, ConfError> {
-    let unreadable = |source| ConfError::Unreadable {
-        path: path.to_owned(),
-        source: files::explain(path, source),
-    };
-    let file = match File::open(path) {
-        Ok(file) => file,
-        Err(e) if e.kind() == std::io::ErrorKind::NotFound => return Ok(None),
-        Err(e) => return Err(unreadable(e)),
-    };
-    let mut bytes = Vec::new();
-    file.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes).map_err(unreadable)?;
-    if bytes.len() as u64 > MAX_FILE_BYTES {
-        return Err(ConfError::TooLarge { path: path.to_owned() });
+    match files::read_small(path) {
+        Ok(bytes) => decode(bytes, path).map(Some),
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(ConfError::Unreadable {
+            path: path.to_owned(),
+            source: files::explain(path, error),
+        }),
     }
-    decode(bytes, path).map(Some)
 }
 
 #[cfg(test)]

@@ -1,9 +1,11 @@
+use std::collections::HashSet;
 use std::net::IpAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
 use globset::{GlobBuilder, GlobMatcher};
 use hadoop_conf::{Configuration, Environment};
+use hadoop_process::host::files;
 use hadoop_process::host::names::HostNames;
 use itertools::Itertools;
 
@@ -125,16 +127,22 @@ impl PrincipalPattern {
 /// variable is not set. DNS is not consulted.
 pub fn default_realm(environment: &Environment) -> Option<String> {
     let paths = environment.variable("KRB5_CONFIG").unwrap_or("/etc/krb5.conf");
-    paths.split(':').find_map(|path| realm_in(&with_includes(Path::new(path), MAX_KRB5_DEPTH)))
+    paths.split(':').find_map(|path| {
+        realm_in(&with_includes(Path::new(path), MAX_KRB5_DEPTH, &mut HashSet::new()))
+    })
 }
 
-/// The maximum nesting of Kerberos configuration files. The limit ends a cycle of includes.
+/// The maximum nesting of Kerberos configuration files.
 const MAX_KRB5_DEPTH: usize = 5;
 
 /// Returns the text of a Kerberos configuration file, followed by the files that it includes.
-fn with_includes(path: &Path, depth: usize) -> String {
-    let Some(depth) = depth.checked_sub(1) else { return String::new() };
-    let text = fs::read_to_string(path).unwrap_or_default();
+/// Each file is read once, so that repeated includes cannot multiply the work.
+fn with_includes(path: &Path, depth: usize, seen: &mut HashSet<PathBuf>) -> String {
+    let is_new = depth > 0 && path.canonicalize().is_ok_and(|path| seen.insert(path));
+    if !is_new {
+        return String::new();
+    }
+    let text = files::read_small_text(path).unwrap_or_default();
     let is_included = |name: &str| {
         let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
         is_plain || (name.ends_with(".conf") && !name.starts_with('.'))
@@ -148,7 +156,7 @@ fn with_includes(path: &Path, depth: usize) -> String {
         }
         _ => Vec::new(),
     });
-    let included = included.map(|path| with_includes(&path, depth)).join("\n");
+    let included = included.map(|path| with_includes(&path, depth - 1, seen)).join("\n");
     format!("{text}\n{included}")
 }
 

@@ -1,11 +1,11 @@
 //! The fixed list of Hadoop's `WhitelistBasedResolver`.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
 use hadoop_conf::{Configuration, Fallbacks};
+use hadoop_process::host::files;
 use hadoop_process::host::names::HostNames;
 use ipnet::IpNet;
 use parking_lot::{RwLock, RwLockReadGuard};
@@ -36,7 +36,7 @@ impl SaslWhitelist {
         }
         let path = conf.string(FIXED_FILE).map_err(|error| error.to_string())?;
         let path = path.as_deref().unwrap_or(DEFAULT_FIXED_FILE);
-        let bytes = fs::read(path).map_err(|error| error.to_string());
+        let bytes = files::read_small(path).map_err(|error| error.to_string());
         let list = bytes.and_then(|bytes| Self::parse(&String::from_utf8_lossy(&bytes)));
         list.map_err(|reason| format!("the whitelist {path} cannot be read: {reason}"))
     }

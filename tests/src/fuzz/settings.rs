@@ -3,7 +3,8 @@ use std::sync::LazyLock;
 
 use failover::fence::Fencer;
 use failover::settings::{CommaRule, FenceConfigError, FenceOptions};
-use hadoop_conf::{Configuration, Environment, HostPort, MAX_FILE_BYTES, TimeUnit, java_trim};
+use hadoop_conf::{Configuration, Environment, HostPort, TimeUnit, java_trim};
+use hadoop_process::host::files::MAX_FILE_BYTES;
 use regex::Regex;
 use tempfile::TempDir;
 

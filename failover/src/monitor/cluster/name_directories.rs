@@ -9,6 +9,7 @@ use hadoop_conf::keys::{NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR};
 use hadoop_conf::storage_directories::storage_directories;
 use hadoop_conf::{Configuration, properties};
 use hadoop_health::model::{HostFaults, StoredNamespace};
+use hadoop_process::host::files;
 use hadoop_process::host::inodes::is_out_of_inodes;
 use hadoop_process::host::mounts::Mounts;
 use rustix::fs::{Access, access, major, minor};
@@ -109,7 +110,8 @@ fn is_on_read_only_file_system(path: &Path) -> bool {
 }
 
 fn read_namespace(current: &Path) -> Option<(StoredNamespace, Option<String>)> {
-    let version = properties::parse(&fs::read(current.join("VERSION")).ok()?).unwrap_or_default();
+    let version =
+        properties::parse(&files::read_small(current.join("VERSION")).ok()?).unwrap_or_default();
     // The values are joined with colons, and compared with a text that a JournalNode reports.
     let is_plain = |c: char| c.is_ascii_graphic() && c != ':';
     let value = |key: &str| {
@@ -120,7 +122,7 @@ fn read_namespace(current: &Path) -> Option<(StoredNamespace, Option<String>)> {
     };
     let names = fs::read_dir(current).ok()?.flatten().map(|entry| entry.file_name());
     let image_txid = names.filter_map(|name| name.to_str()?.strip_prefix("fsimage_")?.parse().ok());
-    let seen_txid = fs::read_to_string(current.join("seen_txid")).ok();
+    let seen_txid = files::read_small_text(current.join("seen_txid")).ok();
     let stored = StoredNamespace {
         block_pool_id: value("blockpoolID").map(Into::into),
         layout_version: value("layoutVersion").and_then(|number| number.parse().ok()),

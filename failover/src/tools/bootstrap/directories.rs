@@ -8,6 +8,7 @@ use anyhow::{Context, Result, bail, ensure};
 use hadoop_conf::Configuration;
 use hadoop_conf::keys::{NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR};
 use hadoop_conf::storage_directories::storage_directories;
+use hadoop_process::host::files;
 use md5::{Digest, Md5};
 use rustix::io::{FdFlags, fcntl_setfd};
 
@@ -90,7 +91,8 @@ impl Directories {
         for current in currents {
             for name in names(&current)?.iter().filter(|name| is_image(name)) {
                 let image = current.join(name);
-                let digest = fs::read_to_string(image.with_extension("md5")).unwrap_or_default();
+                let digest =
+                    files::read_small_text(image.with_extension("md5")).unwrap_or_default();
                 if !digest.starts_with(&md5_of(&image)?) {
                     fs::rename(&image, current.join(name.replace('_', ".ckpt_")))?;
                     bail!("{} does not match its MD5 checksum; check the disk", image.display());

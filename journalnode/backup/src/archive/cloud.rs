@@ -6,6 +6,7 @@ use std::{env, fs};
 
 use anyhow::{Result, anyhow, bail, ensure};
 use configparser::ini::Ini;
+use hadoop_process::host::files;
 use hyper::Uri;
 use hyper::header::HeaderValue;
 use object_store::ObjectStoreScheme;
@@ -311,7 +312,7 @@ fn add_google_key(variables: &mut Variables) {
 /// Reads a file as UTF-8, unless a byte order mark selects another encoding. A missing file is
 /// treated as empty.
 fn read_text(path: &str) -> String {
-    encoding_rs::UTF_8.decode(&fs::read(path).unwrap_or_default()).0.into_owned()
+    encoding_rs::UTF_8.decode(&files::read_small(path).unwrap_or_default()).0.into_owned()
 }
 
 fn rename(variables: &mut Variables, alias: &str, name: &str) {

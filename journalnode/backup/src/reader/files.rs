@@ -8,6 +8,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Error, Result, bail, ensure};
+use hadoop_process::host::files;
 use itertools::Itertools;
 use journalnode_log::editlog::Batch;
 use journalnode_log::storage::layout;
@@ -182,7 +183,7 @@ fn segments_in(directory: &Path) -> Result<Vec<(SegmentFile, PathBuf)>> {
 /// Two namespaces use the same transaction IDs, so one would hide the other.
 fn ensure_one_namespace<'a>(directories: impl Iterator<Item = &'a Path>) -> Result<()> {
     let namespaces = directories.dedup().filter_map(|directory| {
-        let version = fs::read_to_string(directory.join("VERSION")).ok()?;
+        let version = files::read_small_text(directory.join("VERSION")).ok()?;
         let id = version.lines().find_map(|line| line.strip_prefix("namespaceID="))?;
         Some((id.trim().to_owned(), directory))
     });

@@ -9,6 +9,7 @@ use hadoop_conf::keys::{HA_NAMENODE_ID, NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR};
 use hadoop_conf::nameservices::effective_key;
 use hadoop_conf::storage_directories::storage_directories;
 use hadoop_ipc::net::{is_local_address, resolve};
+use hadoop_process::host::files;
 use itertools::Itertools;
 use journalnode_log::storage::layout::before_restore;
 use journalnode_log::storage::lock::holder;
@@ -107,7 +108,7 @@ impl LocalNameNode {
     /// Returns the content of the file `name` from each `current` directory that contains the file.
     pub(crate) fn read_current(&self, name: &str) -> impl Iterator<Item = String> {
         let read =
-            move |directory: &PathBuf| fs::read_to_string(directory.join(CURRENT).join(name));
+            move |directory: &PathBuf| files::read_small_text(directory.join(CURRENT).join(name));
         self.directories.iter().filter_map(move |directory| read(directory).ok())
     }
 }

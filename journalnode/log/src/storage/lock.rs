@@ -1,8 +1,9 @@
 //! Finds out which process has locked a storage directory.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::path::Path;
 
+use hadoop_process::host::files;
 use nix::fcntl::{FcntlArg, fcntl};
 use nix::libc;
 
@@ -32,5 +33,5 @@ pub fn holder(root: &Path) -> Option<i32> {
 
 /// Returns the PID from the `pid@host` text that the lock holder wrote.
 fn named_in(path: &Path) -> Option<i32> {
-    fs::read_to_string(path).ok()?.split('@').next()?.parse().ok()
+    files::read_small_text(path).ok()?.split('@').next()?.parse().ok()
 }

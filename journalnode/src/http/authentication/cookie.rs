@@ -1,5 +1,4 @@
 use std::collections::HashMap;
-use std::fs;
 use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -7,6 +6,7 @@ use axum::http::HeaderMap;
 use axum::http::header::COOKIE;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use hadoop_process::host::files;
 use hadoop_process::tools::time::now_ms;
 use ring::error::Unspecified;
 use ring::hmac::{HMAC_SHA256, Key, sign, verify};
@@ -146,7 +146,7 @@ impl Signer {
         file: Option<&Path>,
         random_secret: fn() -> Result<[u8; 32], Unspecified>,
     ) -> Result<Self, Unspecified> {
-        match file.map(|path| (path, fs::read(path))) {
+        match file.map(|path| (path, files::read_small(path))) {
             Some((_, Ok(secret))) if !secret.is_empty() => {
                 return Ok(Self(Key::new(HMAC_SHA256, &decode_like_java(&secret))));
             }
@@ -268,7 +268,7 @@ mod tests {
     #[test]
     fn nodes_with_the_same_secret_produce_the_same_signature() {
         let file = NamedTempFile::new().unwrap();
-        fs::write(&file, "secret\n").unwrap();
+        std::fs::write(&file, "secret\n").unwrap();
         let (ours, other) = (Signer::new(Some(file.path())).unwrap(), Signer::new(None).unwrap());
         let text = ours.verified(SIGNED_BY_JAVA).unwrap();
         assert_eq!(text, "u=hdfs&p=hdfs&t=simple&e=1795397753847");
@@ -289,7 +289,7 @@ mod tests {
         let create = |file| Signer::with_fallback(file, || Err(Unspecified));
         assert!(create(None).is_err());
         assert!(create(Some(file.path())).is_err());
-        fs::write(&file, "secret\n").unwrap();
+        std::fs::write(&file, "secret\n").unwrap();
         assert!(create(Some(file.path())).unwrap().verified(SIGNED_BY_JAVA).is_some());
     }
 

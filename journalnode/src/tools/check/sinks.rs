@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::Context;
-use hadoop_conf::{Configuration, properties};
+use anyhow::{Context, ensure};
+use hadoop_conf::{Configuration, MAX_INCLUDES, properties};
 use hadoop_health::checks::finding::Finding;
 use hadoop_health::checks::site_files::AREA;
+use hadoop_process::host::files;
 use itertools::Itertools;
 
 /// Hadoop reads only the first of these files that exists.
@@ -50,7 +51,9 @@ impl MetricsProperties {
         if !self.loaded_files.insert(fs::canonicalize(file).with_context(context)?) {
             return Ok(());
         }
-        let content = fs::read(file).with_context(context)?;
+        let is_allowed = self.loaded_files.len() <= MAX_INCLUDES + 1;
+        ensure!(is_allowed, "{}: more than {MAX_INCLUDES} files are included", context());
+        let content = files::read_small(file).with_context(context)?;
         let content = content.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&content);
         let mut result = Ok(());
         for (key, value) in properties::entries(content).with_context(context)? {

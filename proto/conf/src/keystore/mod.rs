@@ -5,8 +5,8 @@
 mod java;
 mod serialized;
 
+use std::io;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use encoding_rs::UTF_8;
 use hadoop_process::host::files;
@@ -91,7 +91,7 @@ impl KeyStore {
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, Problem> {
-    fs::read(path).map_err(|error| Problem::Read(files::explain(path, error)))
+    files::read_small(path).map_err(|error| Problem::Read(files::explain(path, error)))
 }
 
 impl Passwords {

@@ -152,7 +152,11 @@ fn entities_that_expand_without_bound_are_refused() {
         let hundredfold = format!("{ampersand}a;").repeat(100);
         (format!("{}<!ENTITY b '{hundredfold}'>", in_breadth.0), "&b;".repeat(10))
     });
-    for (declared, body) in [in_depth, in_breadth, in_circles].into_iter().chain(escaped) {
+    let many = ((0..1001).map(|n| format!("<!ENTITY e{n} ''>")).collect(), String::new());
+    let often = ("<!ENTITY a ''>".to_owned(), "&a;".repeat(100_001));
+    for (declared, body) in
+        [in_depth, in_breadth, in_circles, many, often].into_iter().chain(escaped)
+    {
         let error = parse_declared(&declared, &body).unwrap_err();
         assert!(matches!(error, ConfError::EntitiesRefused { .. }), "{error}");
     }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use anyhow::{Context, Result, ensure};
+use hadoop_process::host::files;
 use object_store::aws::{AmazonS3Builder, Checksum};
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
@@ -92,7 +93,7 @@ fn with_ca_bundle(options: &[(String, String)]) -> Result<ClientOptions> {
             "ca_bundle (AWS_CA_BUNDLE) must point to a file that contains PEM certificates: {path}"
         )
     };
-    let content = fs::read(path).with_context(invalid)?;
+    let content = files::read_small(path).with_context(invalid)?;
     // A byte order mark would hide the first certificate.
     let (text, ..) = encoding_rs::UTF_8.decode(&content);
     let certificates = Certificate::from_pem_bundle(text.as_bytes()).with_context(invalid)?;
