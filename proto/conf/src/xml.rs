@@ -41,6 +41,11 @@ pub(super) trait Includes {
 /// files.
 const MAX_NODES: u32 = 1_000_000;
 
+/// The maximum numbers of an element's attributes, and of namespace bindings. The parser's time
+/// grows with their square.
+const MAX_ATTRIBUTES: u32 = 1000;
+const MAX_NAMESPACES: u32 = 10_000;
+
 /// Parses a configuration file. Elements are matched by local name at any position. Stray text and
 /// comments between them are skipped, as in Hadoop's event reader. Java: `Configuration.Parser`.
 pub(super) fn parse_properties(
@@ -60,6 +65,8 @@ pub(super) fn parse_properties(
     let options = ParsingOptions {
         allow_dtd: true,
         nodes_limit: MAX_NODES,
+        attributes_limit: MAX_ATTRIBUTES,
+        namespaces_limit: MAX_NAMESPACES,
         entity_resolver: Some(&external),
         ..ParsingOptions::default()
     };

@@ -181,3 +181,12 @@ proptest! {
         let _ = parse_properties(&text, Path::new("t.xml"), &mut OneFile);
     }
 }
+
+#[test]
+fn thousands_of_attributes_or_namespaces_are_refused() {
+    for (name, count) in [("a", 1001), ("xmlns:a", 10_001)] {
+        let attributes: String = (0..count).map(|n| format!(" {name}{n}='{n}'")).collect();
+        let error = parse_declared("", &format!("<x{attributes}/>")).unwrap_err();
+        assert!(matches!(error, ConfError::Malformed { .. }), "{error}");
+    }
+}
