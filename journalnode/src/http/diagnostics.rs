@@ -65,7 +65,7 @@ fn one_journal(journal: &JournalStatus) -> String {
         "Journal {}: promised epoch {}, writer epoch {}, open segment {segment}, last written {}",
         journal.id, journal.last_promised_epoch, journal.last_writer_epoch, journal.highest_written,
     );
-    let _ = write!(line, ", {}", journal.standing.word());
+    let _ = write!(line, ", {}", journal.standing);
     if let Some(reason) = &journal.out_of_service {
         let _ = write!(line, ", OUT OF SERVICE: {reason}");
     }

@@ -203,7 +203,7 @@ fn gauges_without_bean(
 ) -> Vec<JournalMetric<Reading>> {
     use Reading::{Age, Flag, Number};
     let committed = status.committed_txid.map_or(0, |txid| txid.0);
-    let is_left_out = status.out_of_step;
+    let is_excluded = status.is_excluded();
     let disk = status.running.map_or(Duration::ZERO, |running| now - running.since);
     let [filled, needed] = journal.metrics().back_fill().map(count);
     vec![
@@ -215,7 +215,7 @@ fn gauges_without_bean(
             Number(committed),
         ),
         metric("segments", "Number of segments on disk.", count(status.segments)),
-        metric("out_of_step", "1 if the writer has excluded this node.", Flag(is_left_out)),
+        metric("out_of_step", "1 if the writer has excluded this node.", Flag(is_excluded)),
         metric(
             "backfill_segments",
             "Number of segments fetched after the journal directory was lost.",

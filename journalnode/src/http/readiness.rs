@@ -8,6 +8,7 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::{Response, StatusCode};
 use axum::response::IntoResponse;
+use hadoop_health::model::Standing;
 use hadoop_process::logging::without_error_codes;
 use journalnode_log::storage::disk::RealDisk;
 use journalnode_log::storage::{JournalFiles, StorageError};
@@ -18,7 +19,7 @@ use tokio::time::timeout;
 
 use super::page::{TEXT, page};
 use super::site::Shared;
-use crate::journal::{JournalStatus, WriterRelation};
+use crate::journal::{JournalStatus, WriterSigns};
 
 /// A roll aborts a NameNode that lacks a quorum, which `ok-to-stop` for this node rules out.
 const ROLL_ADVICE: &str = "Unless dfs.journalnode.restart.request-roll is false, the node \
@@ -52,25 +53,27 @@ impl Readiness {
             readiness.seen.insert(id.clone());
             match fault(status) {
                 Some(reason) => readiness.reasons.push(reason),
-                None if status.is_formatted() => readiness.add_journal(id, status.standing),
+                None if status.is_formatted() => {
+                    readiness.add_journal(id, status.standing, status.idle_in);
+                }
                 None => readiness.waiting.push(id),
             }
         }
         readiness
     }
 
-    fn add_journal(&mut self, id: String, relation: WriterRelation) {
-        match relation {
-            WriterRelation::InStep => self.in_step.push(id.clone()),
-            WriterRelation::Idle => self.idle.push(id.clone()),
-            WriterRelation::AwaitingWriter { idle_in } => return self.reasons.push(format!(
+    fn add_journal(&mut self, id: String, standing: Standing, idle_in: Duration) {
+        match standing {
+            Standing::InSync => self.in_step.push(id.clone()),
+            Standing::Idle => self.idle.push(id.clone()),
+            Standing::AwaitingWriter => return self.reasons.push(format!(
                 "journal {id} is waiting for the writer: no segment has been started on this node \
                  since the node started or the writer changed, so the writer may be writing a \
                  segment without this node. {ROLL_ADVICE}. The journal will be \
                  considered idle if no request arrives in the next {}s",
                 idle_in.as_secs() + 1
             )),
-            WriterRelation::OutOfStep => {
+            Standing::Excluded => {
                 return self.reasons.push(format!(
                     "journal {id} is out of sync: the writer has excluded this node until the next \
                      edit log roll. {ROLL_ADVICE}"
@@ -101,14 +104,14 @@ impl Readiness {
 
     /// Adds journals that were written before this process started but are not loaded. No writer
     /// has contacted them since, because any request from a writer would have loaded them.
-    pub(super) fn add_unloaded(&mut self, directory: &Path, relation: WriterRelation) {
+    pub(super) fn add_unloaded(&mut self, directory: &Path, signs: WriterSigns) {
         for id in written_before(directory) {
             if self.seen.contains(&id) {
                 continue;
             }
             match no_cluster_id(&directory.join(&id)) {
                 Some(why) => self.reasons.push(format!("journal {id} cannot be loaded: {why}")),
-                None => self.add_journal(id, relation),
+                None => self.add_journal(id, signs.standing(), signs.idle_in()),
             }
         }
     }
@@ -145,7 +148,7 @@ fn fault(status: &JournalStatus) -> Option<String> {
             "journal {id} cannot start a new segment: {full}; free some disk space"
         ));
     }
-    if status.out_of_step && !status.is_formatted() {
+    if status.is_excluded() && !status.is_formatted() {
         return Some(format!(
             "journal {id} is not formatted on this node, and the writer has excluded this node"
         ));
@@ -232,10 +235,10 @@ async fn check(shared: &Shared) -> Option<Readiness> {
         let mut readiness = Readiness::new(&statuses);
         readiness.failed(node.failed());
         readiness.add_missing(missing);
-        let relation = node.relation_of_unloaded();
+        let signs = node.signs_of_unloaded();
         for directory in node.directories().used() {
             readiness.check_directory(&directory);
-            readiness.add_unloaded(&directory, relation);
+            readiness.add_unloaded(&directory, signs);
         }
         readiness.finish()
     };
@@ -285,8 +288,8 @@ mod tests {
             failed_segments: Vec::new(),
             damaged_segments: Vec::new(),
             rejoin: None,
-            out_of_step: false,
-            standing: WriterRelation::Idle,
+            standing: Standing::Idle,
+            idle_in: Duration::ZERO,
             writer: None,
             last_write: None,
             reserve_bytes: 0,
@@ -325,7 +328,7 @@ mod tests {
     fn full_disk_is_reported_instead_of_its_consequences() {
         // This file system never has free space.
         let directory = "/proc".into();
-        let standing = WriterRelation::OutOfStep;
+        let standing = Standing::Excluded;
         let full =
             JournalStatus { directory, standing, reserve_bytes: u64::MAX, ..status("a", true) };
         let readiness = Readiness::new(&[full]).finish();
@@ -344,18 +347,15 @@ mod tests {
     fn a_possibly_excluded_node_is_not_ready_but_an_idle_node_is() {
         let standing = |name: &str, standing| JournalStatus { standing, ..status(name, true) };
         for (standing, hint) in [
-            (standing("a", WriterRelation::OutOfStep), "is out of sync: the writer has excluded"),
-            (
-                standing("a", WriterRelation::AwaitingWriter { idle_in: Duration::ZERO }),
-                "in the next 1s",
-            ),
+            (standing("a", Standing::Excluded), "is out of sync: the writer has excluded"),
+            (standing("a", Standing::AwaitingWriter), "in the next 1s"),
         ] {
             let readiness = Readiness::new(&[standing]).finish();
             assert!(!readiness.is_ready());
             assert!(readiness.reasons[0].contains("-rollEdits"), "{:?}", readiness.reasons);
             assert!(readiness.reasons[0].contains(hint), "{:?}", readiness.reasons);
         }
-        let written = standing("w", WriterRelation::InStep);
+        let written = standing("w", Standing::InSync);
         let readiness = Readiness::new(&[status("idle", true), written]).finish();
         assert!(readiness.is_ready());
         assert_eq!(readiness.journals, ["idle", "w"]);
@@ -372,15 +372,23 @@ mod tests {
             fs::write(current.join("last-promised-epoch"), promised).unwrap();
         }
         fs::create_dir(edits.path().join("lost+found")).unwrap();
-        let reading = |standing| {
+        let reading = |silent_seconds| {
+            let signs = WriterSigns {
+                had_writer: true,
+                segment_open: false,
+                left_whole: false,
+                left_out: false,
+                silent_for: Duration::from_secs(silent_seconds),
+                idle_after: Duration::from_secs(9),
+            };
             let mut readiness = Readiness::new(&[status("loaded", true)]);
-            readiness.add_unloaded(edits.path(), standing);
+            readiness.add_unloaded(edits.path(), signs);
             readiness.finish()
         };
-        let early = reading(WriterRelation::AwaitingWriter { idle_in: Duration::from_secs(9) });
+        let early = reading(0);
         assert!(!early.is_ready() && early.reasons[0].contains("ns1 is waiting for the writer"));
         assert_eq!(early.reasons.len(), 1);
-        let late = reading(WriterRelation::Idle);
+        let late = reading(9);
         assert_eq!((late.is_ready(), late.idle), (true, vec!["loaded".into(), "ns1".into()]));
     }
 

@@ -1,6 +1,7 @@
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use hadoop_health::model::Standing;
 use hadoop_process::logging::without_error_codes;
 use hadoop_proto::inspect::v1::{self, StatusResponse, WatchRequest};
 use journalnode_log::types::TxId;
@@ -12,7 +13,7 @@ use super::InspectContext;
 use super::context::ResponseSender;
 use super::limits::{DEFAULT_WATCH_INTERVAL_MS, WATCH_INTERVAL_MS};
 use crate::index::{IndexState, IndexStatus};
-use crate::journal::{Journal, JournalStatus, WriterRelation};
+use crate::journal::{Journal, JournalStatus};
 use crate::metrics::{HistogramFigures, LatencyHistogram, LatencyQuantiles};
 use crate::scrub::Scrubber;
 use crate::version;
@@ -123,12 +124,12 @@ fn namespace(status: &JournalStatus) -> Option<v1::Namespace> {
     })
 }
 
-fn writer_relation(relation: WriterRelation) -> v1::Standing {
+fn writer_relation(relation: Standing) -> v1::Standing {
     match relation {
-        WriterRelation::InStep => v1::Standing::InStep,
-        WriterRelation::OutOfStep => v1::Standing::OutOfStep,
-        WriterRelation::Idle => v1::Standing::Idle,
-        WriterRelation::AwaitingWriter { .. } => v1::Standing::AwaitingWriter,
+        Standing::InSync => v1::Standing::InStep,
+        Standing::Excluded => v1::Standing::OutOfStep,
+        Standing::Idle => v1::Standing::Idle,
+        Standing::AwaitingWriter => v1::Standing::AwaitingWriter,
     }
 }
 

@@ -22,7 +22,6 @@ mod writer_watch;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::{Duration, Instant, SystemTime};
 
@@ -62,7 +61,7 @@ pub(crate) use status::JournalSummary;
 pub use status::{JournalStatus, Progress, RejoinProgress};
 pub(crate) use waiting::DiskTurns;
 pub use waiting::Running;
-pub use writer::{WriterRelation, WriterSigns};
+pub use writer::WriterSigns;
 pub use writer_watch::Writer;
 
 /// One journal: the log of one nameservice on this node.
@@ -235,12 +234,13 @@ impl Journal {
     pub fn status(&self) -> JournalStatus {
         let status = JournalStatus::from_state(&self.id, &self.state());
         let rejoin = if status.is_formatted() { None } else { self.rejoin_progress() };
+        let signs = self.writer_signs();
         JournalStatus {
             rejoin,
-            out_of_step: self.out_of_step.load(Relaxed),
             running: self.running(),
             queued_since: self.queued_since(),
-            standing: self.writer_relation(),
+            standing: signs.standing(),
+            idle_in: signs.idle_in(),
             writer: self.writer(),
             last_write: self.metrics.last_write(),
             ..status

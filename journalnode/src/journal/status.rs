@@ -1,7 +1,7 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime};
 
-use hadoop_health::model::FinalizedSegment;
+use hadoop_health::model::{FinalizedSegment, Standing};
 use hadoop_health::overview;
 use journalnode_log::engine::{SegmentDamage, State};
 use journalnode_log::storage::PREALLOCATION_BYTES;
@@ -10,7 +10,7 @@ use journalnode_log::types::{Epoch, JournalId, SegmentFile, StorageInfo, TxId};
 use rustix::fs::statvfs;
 use tokio::sync::watch;
 
-use super::{Blocking, Journal, Running, Writer, WriterRelation};
+use super::{Blocking, Journal, Running, Writer};
 use crate::metrics::ScrubMetrics;
 
 /// A snapshot of a journal's status, for operators and monitoring.
@@ -47,10 +47,10 @@ pub struct JournalStatus {
     pub running: Option<Running>,
     /// The time at which the oldest waiting request joined the queue.
     pub queued_since: Option<Instant>,
-    /// Whether the writer has excluded this node until the next segment starts.
-    pub out_of_step: bool,
     /// Whether the journal is in sync with its writer, idle, waiting for a writer, or excluded.
-    pub standing: WriterRelation,
+    pub standing: Standing,
+    /// The time until the journal counts as idle if no request arrives.
+    pub idle_in: Duration,
     /// The last writer that sent a request since the process started.
     pub writer: Option<Writer>,
     /// The time of the last batch since the process started.
@@ -79,8 +79,8 @@ impl JournalStatus {
             failed_segments: state.failed_segments.clone().into_iter().collect(),
             damaged_segments: state.damaged_segments.clone().into_iter().collect(),
             rejoin: None,
-            out_of_step: false,
-            standing: WriterRelation::Idle,
+            standing: Standing::Idle,
+            idle_in: Duration::ZERO,
             writer: None,
             last_write: None,
             reserve_bytes: state.reserve_bytes,
@@ -89,6 +89,11 @@ impl JournalStatus {
             out_of_service: state.out_of_service.clone(),
             cache_bytes: state.cache.as_ref().map(|cache| cache.size_bytes()),
         }
+    }
+
+    /// Whether the writer has excluded this node until the next segment starts.
+    pub fn is_excluded(&self) -> bool {
+        self.standing == Standing::Excluded
     }
 
     /// Queries the free space of the journal's file system as `df` shows it, in bytes; `None` if

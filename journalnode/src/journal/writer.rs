@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, SystemTime};
 
+use hadoop_health::model::Standing;
 use journalnode_log::engine::{Effect, Failure, Refusal};
 use journalnode_log::types::Epoch;
 use parking_lot::MutexGuard;
@@ -47,9 +48,8 @@ impl Journal {
         self.writer_watch().writer()
     }
 
-    /// Returns whether the journal is in sync with its writer, idle, waiting for a writer, or
-    /// excluded.
-    pub(crate) fn writer_relation(&self) -> WriterRelation {
+    /// Returns what this node observes of the journal's writer.
+    pub(crate) fn writer_signs(&self) -> WriterSigns {
         let (had_writer, segment_open) = {
             let state = self.state();
             (state.last_promised_epoch > Epoch(0), state.open.is_some())
@@ -59,8 +59,8 @@ impl Journal {
         let left_whole = watch.left_whole();
         let silent_for = watch.silent_for(Instant::now());
         let segment_open = segment_open && !watch.is_resuming;
-        let signs = WriterSigns { had_writer, segment_open, left_whole, left_out, silent_for };
-        WriterRelation::of(signs, self.options.idle_after)
+        let idle_after = self.options.idle_after;
+        WriterSigns { had_writer, segment_open, left_whole, left_out, silent_for, idle_after }
     }
 
     /// Records how long a request waited for the owner lock. This wait is a better indicator of
@@ -95,31 +95,6 @@ impl Drop for TrackedRequest<'_> {
     }
 }
 
-/// The state of a journal relative to the NameNode that writes to it, as observed by this node.
-///
-/// An idle NameNode sends no requests. If it has excluded this node, the node finds out only at the
-/// next flush, when it receives a heartbeat. A short gap between requests is therefore normal.
-/// However, a running standby makes the writer start a new segment on all nodes every
-/// `dfs.ha.log-roll.period`. A node that receives no request for longer than that period is
-/// excluded or unreachable.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum WriterRelation {
-    /// A segment is open on this node, and its writer is active.
-    InStep,
-    /// There is no writer to be in sync with: there has never been a writer, the last writer
-    /// finalized its segment without starting another, or no writer has sent a request for a long
-    /// time.
-    Idle,
-    /// A writer may be writing without this node: no segment has been started locally since this
-    /// node started or since a new writer appeared.
-    AwaitingWriter {
-        /// The time until the journal counts as idle if no request arrives.
-        idle_in: Duration,
-    },
-    /// The writer has excluded this node.
-    OutOfStep,
-}
-
 /// The observations that determine whether a journal is in sync with its writer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WriterSigns {
@@ -134,44 +109,28 @@ pub struct WriterSigns {
     /// The time since the last request from a writer, or since the process started if that is
     /// shorter.
     pub silent_for: Duration,
+    /// The time without a request after which the journal counts as idle.
+    pub idle_after: Duration,
 }
 
-impl WriterRelation {
-    /// Derives the relation from `signs`. The journal counts as idle after `idle_after` without a
-    /// request.
-    pub fn of(signs: WriterSigns, idle_after: Duration) -> Self {
-        let WriterSigns { had_writer, segment_open, left_whole, left_out, silent_for } = signs;
-        if left_out {
-            return Self::OutOfStep;
-        }
-        let idle_in = idle_after.saturating_sub(silent_for);
-        if idle_in.is_zero() {
-            Self::Idle
-        } else if segment_open {
-            Self::InStep
-        } else if left_whole || !had_writer {
-            Self::Idle
+impl WriterSigns {
+    /// Returns the time until the journal counts as idle if no request arrives.
+    pub fn idle_in(self) -> Duration {
+        self.idle_after.saturating_sub(self.silent_for)
+    }
+
+    /// Returns the standing that follows from these observations.
+    pub fn standing(self) -> Standing {
+        if self.left_out {
+            Standing::Excluded
+        } else if self.idle_in().is_zero() {
+            Standing::Idle
+        } else if self.segment_open {
+            Standing::InSync
+        } else if self.left_whole || !self.had_writer {
+            Standing::Idle
         } else {
-            Self::AwaitingWriter { idle_in }
-        }
-    }
-
-    /// All values that [`word`](Self::word) can return.
-    pub(crate) const WORDS: [&str; 4] = ["in-step", "idle", "awaiting-writer", "out-of-step"];
-
-    /// Whether the journal is ready, meaning that it is neither excluded nor waiting for a writer.
-    pub fn is_ready(self) -> bool {
-        matches!(self, Self::InStep | Self::Idle)
-    }
-
-    /// Returns the stable, machine-readable name of the relation.
-    pub fn word(self) -> &'static str {
-        let [in_step, idle, awaiting_writer, out_of_step] = Self::WORDS;
-        match self {
-            Self::InStep => in_step,
-            Self::Idle => idle,
-            Self::AwaitingWriter { .. } => awaiting_writer,
-            Self::OutOfStep => out_of_step,
+            Standing::AwaitingWriter
         }
     }
 }
@@ -235,8 +194,6 @@ impl Journal {
 mod tests {
     use super::*;
 
-    const IDLE_AFTER: Duration = Duration::from_secs(240);
-
     /// The observed state of a node that had an active writer and has just restarted.
     const RESTARTED: WriterSigns = WriterSigns {
         had_writer: true,
@@ -244,11 +201,8 @@ mod tests {
         left_whole: false,
         left_out: false,
         silent_for: Duration::ZERO,
+        idle_after: Duration::from_secs(240),
     };
-
-    fn writer_relation(signs: WriterSigns) -> WriterRelation {
-        WriterRelation::of(signs, IDLE_AFTER)
-    }
 
     fn silent(signs: WriterSigns, seconds: u64) -> WriterSigns {
         WriterSigns { silent_for: Duration::from_secs(seconds), ..signs }
@@ -256,39 +210,37 @@ mod tests {
 
     #[test]
     fn restarted_journal_awaits_writer_until_idle_timeout() {
-        let idle_in =
-            |seconds| WriterRelation::AwaitingWriter { idle_in: Duration::from_secs(seconds) };
-        assert_eq!(writer_relation(RESTARTED), idle_in(240));
-        assert_eq!(writer_relation(silent(RESTARTED, 239)), idle_in(1));
-        assert_eq!(writer_relation(silent(RESTARTED, 240)), WriterRelation::Idle);
-        assert!(!writer_relation(RESTARTED).is_ready());
+        for (silence, left) in [(0, 240), (239, 1)] {
+            let signs = silent(RESTARTED, silence);
+            assert_eq!(signs.standing(), Standing::AwaitingWriter);
+            assert_eq!(signs.idle_in(), Duration::from_secs(left));
+        }
+        assert_eq!(silent(RESTARTED, 240).standing(), Standing::Idle);
+        assert!(!RESTARTED.standing().is_ready());
     }
 
     #[test]
     fn a_journal_without_any_writer_waits_for_none() {
-        assert_eq!(
-            writer_relation(WriterSigns { had_writer: false, ..RESTARTED }),
-            WriterRelation::Idle
-        );
+        assert_eq!(WriterSigns { had_writer: false, ..RESTARTED }.standing(), Standing::Idle);
     }
 
     #[test]
     fn open_segment_is_in_sync_while_writer_sends_requests() {
         let open = WriterSigns { segment_open: true, ..RESTARTED };
-        assert_eq!(writer_relation(silent(open, 239)), WriterRelation::InStep);
-        assert_eq!(writer_relation(silent(open, 240)), WriterRelation::Idle);
+        assert_eq!(silent(open, 239).standing(), Standing::InSync);
+        assert_eq!(silent(open, 240).standing(), Standing::Idle);
     }
 
     #[test]
     fn journal_is_ready_between_two_segments() {
-        assert!(writer_relation(WriterSigns { left_whole: true, ..RESTARTED }).is_ready());
+        assert!(WriterSigns { left_whole: true, ..RESTARTED }.standing().is_ready());
     }
 
     #[test]
     fn excluded_node_never_becomes_ready_by_waiting() {
         for segment_open in [false, true] {
             let left_out = WriterSigns { left_out: true, segment_open, ..RESTARTED };
-            assert_eq!(writer_relation(silent(left_out, 100_000)), WriterRelation::OutOfStep);
+            assert_eq!(silent(left_out, 100_000).standing(), Standing::Excluded);
         }
     }
 }

@@ -23,8 +23,7 @@ use tracing::{error, info, warn};
 
 use crate::index::{Index, Journals};
 use crate::journal::{
-    Blocking, ExportError, ExportedJournal, Hints, HintsCell, Journal, JournalOptions,
-    WriterRelation, WriterSigns,
+    Blocking, ExportError, ExportedJournal, Hints, HintsCell, Journal, JournalOptions, WriterSigns,
 };
 use crate::sync::{Peers, RejoinMode, Syncers};
 
@@ -205,17 +204,17 @@ impl JournalNode {
         self.slots().iter().filter_map(|(id, slot)| Some((id.clone(), slot.failure()?))).collect()
     }
 
-    /// Returns the writer status to report for a journal that is not loaded yet. Such a journal had
+    /// Returns what is known of the writer of a journal that is not loaded yet. Such a journal had
     /// a writer before, but has received no request since this process started.
-    pub(crate) fn relation_of_unloaded(&self) -> WriterRelation {
-        let signs = WriterSigns {
+    pub(crate) fn signs_of_unloaded(&self) -> WriterSigns {
+        WriterSigns {
             had_writer: true,
             segment_open: false,
             left_whole: false,
             left_out: false,
             silent_for: self.started.elapsed(),
-        };
-        WriterRelation::of(signs, self.options.idle_after)
+            idle_after: self.options.idle_after,
+        }
     }
 
     /// Cancels all segment downloads and prevents new ones, so that a hanging peer cannot keep a

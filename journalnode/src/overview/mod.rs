@@ -162,7 +162,7 @@ pub(crate) fn report(journal: &Journal) -> JournalReport {
         committed_txid: status.committed_txid.and_then(txid),
         node: JournalNode {
             state: Some(state),
-            standing: Some(status.standing.word().into()),
+            standing: Some(status.standing),
             reason: status.out_of_service.as_deref().or(awaited).map(Into::into),
             java: Some(false),
             last_txid: txid(status.highest_written),

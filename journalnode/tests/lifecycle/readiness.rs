@@ -128,7 +128,7 @@ fn the_timings_of_a_writer_are_measured_separately() {
         "journalnode_writer_since_timestamp_seconds{journal=\"j\",address=\"127.0.0.1\"}"
     ));
     let (_, stacks) = page(&node, "/stacks");
-    assert!(stacks.contains("in-step\n  writer 127.0.0.1:"), "{stacks}");
+    assert!(stacks.contains("in sync\n  writer 127.0.0.1:"), "{stacks}");
 }
 
 /// A JournalNode of Hadoop 2 loses the cluster ID when NameNodes upgrade to a later release.

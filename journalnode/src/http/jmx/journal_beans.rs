@@ -77,7 +77,7 @@ fn journal_bean(journal: &Journal, host: &str) -> Bean {
     }
     let writer = status.writer.map(|writer| format!("{} epoch {}", writer.address, writer.epoch));
     journal_bean
-        .added_text("Standing", status.standing.word())
+        .added_text("Standing", status.standing.label())
         .added_text("LastWriter", writer.unwrap_or_default())
 }
 

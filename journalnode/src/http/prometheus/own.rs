@@ -1,13 +1,14 @@
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use hadoop_health::model::Standing;
 use hadoop_process::prometheus::{Exposition, Labels};
 
 use crate::http::Site;
 use crate::http::journal_metrics::{JournalMetric, counters, gauges};
 use crate::http::site::InspectState;
 use crate::index::IndexStatus;
-use crate::journal::{Journal, JournalStatus, WriterRelation};
+use crate::journal::{Journal, JournalStatus};
 use crate::metrics::{HistogramFigures, LatencyQuantiles, ProcessStatistics};
 
 /// Renders the native metrics in the OpenMetrics text format: base units, one name per quantity,
@@ -226,9 +227,9 @@ impl NativeMetrics {
         let help = "State of the journal relative to its writer, the active NameNode: 1 for the \
             current state, 0 for the others. `in-step` means in sync, and `out-of-step` means \
             excluded by the writer.";
-        for word in WriterRelation::WORDS {
-            let labels = [labels, &[("standing", word)]].concat();
-            self.gauge("standing", help, &labels, bit(status.standing.word() == word));
+        for standing in Standing::ALL {
+            let labels = [labels, &[("standing", standing.label())]].concat();
+            self.gauge("standing", help, &labels, bit(status.standing == standing));
         }
         let Some(writer) = status.writer else { return };
         let help = "Seconds since the writer's last request.";

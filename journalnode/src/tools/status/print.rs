@@ -354,7 +354,7 @@ fn node_json(journal: &JournalInfo, node: &JournalNodeInfo) -> Value {
         "damaged_segments": details.damaged_segments,
         "stalled_ms": details.stalled_ms,
         "last_write_ms": node.last_write_ms,
-        "standing": standing.map(|standing| standing.to_string()),
+        "standing": standing,
         "last_writer": details.last_writer,
         "index_state": details.index.as_ref().map(|index| &index.state),
         "index_segments_rebuilt": details.index.as_ref().map(|index| index.rebuilt),

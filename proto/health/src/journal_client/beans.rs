@@ -1,3 +1,4 @@
+use serde::Deserialize;
 use serde_json::Value;
 
 use crate::model::{
@@ -72,7 +73,7 @@ impl JournalBeans {
 
     /// Builds the node's state from its JMX beans. Only `journalnode` has the attribute `Standing`.
     pub(crate) fn to_info(&self) -> JournalNodeInfo {
-        let own_standing = self.text("Standing").and_then(Standing::from_name);
+        let own_standing = Standing::deserialize(&self.journal["Standing"]).ok();
         let is_out_of_service = self.flag("OutOfService") == Some(true);
         JournalNodeInfo {
             state: Ok(if is_out_of_service { SyncState::OutOfService } else { SyncState::InSync }),

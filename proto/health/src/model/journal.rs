@@ -3,6 +3,7 @@
 pub(super) mod methods;
 pub(super) mod quorum;
 pub(super) mod restart;
+pub(super) mod standing;
 
 use std::ops::RangeInclusive;
 
@@ -10,6 +11,7 @@ use hadoop_conf::majority;
 use serde::{Deserialize, Serialize};
 
 use self::restart::RestartReport;
+use self::standing::Standing;
 use super::hours::Hours;
 use super::namenode::Implementation;
 use super::parts::JournalPartFailures;
@@ -74,7 +76,7 @@ pub struct JournalNodeInfo {
     pub state: Polled<SyncState>,
     /// The reason why the state is not [`SyncState::InSync`].
     pub reason: Option<Text>,
-    /// The status of the writer, as reported by the node itself.
+    /// What the node itself observes of its writer.
     pub standing: Option<Standing>,
     /// Whether the node has a segment open and would accept the next batch.
     pub accepts_edits: Option<bool>,
@@ -146,33 +148,6 @@ pub enum SyncState {
     OutOfService,
     /// The node does not have the journal.
     NotFormatted,
-}
-
-/// The status of the writer, as reported by a JournalNode. The variant names appear in the JSON
-/// output and in the metrics.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, derive_more::Display)]
-pub enum Standing {
-    /// The node has an in-progress segment, and has recently received a request from its writer.
-    #[display("in-step")]
-    InSync,
-    /// The node has no writer: there has never been one, the last writer finalized its segment
-    /// without starting another, or no writer has sent a request for a long time.
-    #[display("idle")]
-    Idle,
-    /// No segment has been started since the node started or since the epoch changed.
-    #[display("awaiting-writer")]
-    AwaitingWriter,
-    /// The node has evidence that the writer has excluded it.
-    #[display("out-of-step")]
-    Excluded,
-}
-
-impl Standing {
-    /// Parses the name that is used in reports and JMX beans.
-    pub(crate) fn from_name(name: &str) -> Option<Self> {
-        let all = [Self::InSync, Self::Idle, Self::AwaitingWriter, Self::Excluded];
-        all.into_iter().find(|standing| standing.to_string() == name)
-    }
 }
 
 /// Details from a JournalNode's manifest and JMX beans. Hadoop's JournalNode does not provide most

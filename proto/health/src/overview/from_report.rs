@@ -54,7 +54,7 @@ fn reported_state(node: &JournalNode) -> Polled<SyncState> {
 }
 
 pub(super) fn journalnode(node: JournalNode) -> JournalNodeInfo {
-    let standing = node.standing.as_deref().and_then(Standing::from_name);
+    let standing = node.standing;
     let state = reported_state(&node).map(|state| match (state, standing) {
         (SyncState::InSync | SyncState::Lagging, Some(Standing::Excluded))
         | (SyncState::Lagging, Some(Standing::AwaitingWriter)) => SyncState::Excluded,

@@ -3,11 +3,12 @@
 
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, Serialize};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::model::{
     Archive, Election, Failover, FencingTest, Hours, NameNodeState, OngoingFailover, SilentSource,
-    Text, Verdict, full_disk,
+    Standing, Text, Verdict, full_disk,
 };
 
 /// The state of one or more nameservices at one point in time. A `…_ms` field that is a point in
@@ -173,10 +174,10 @@ pub struct JournalNode {
     pub address: Text,
     /// The node's state compared with the other nodes; `None` if it was not polled.
     pub state: Option<JournalNodeState>,
-    /// The status of the writer, as reported by the node: `in-step`, `idle`, `awaiting-writer` or
-    /// `out-of-step`. Hadoop's JournalNode does not report this status, but is shown as
-    /// `awaiting-writer` if its metrics indicate no open segment.
-    pub standing: Option<Text>,
+    /// What the node itself observes of its writer. Hadoop's JournalNode does not report that, but
+    /// is shown as `awaiting-writer` if its metrics indicate no open segment.
+    #[serde(default, deserialize_with = "known_value")]
+    pub standing: Option<Standing>,
     /// Why the node's state is not `ok`.
     pub reason: Option<Text>,
     /// Whether the node is Hadoop's JournalNode.
@@ -233,4 +234,11 @@ pub enum JournalNodeState {
     /// The node's response was missing or incomplete, or its state is unknown to this release.
     #[serde(other)]
     Unreachable,
+}
+
+/// Reads a value that only a later release knows as `None`, so that the other fields stay readable.
+fn known_value<'de, D: Deserializer<'de>, T: DeserializeOwned>(
+    deserializer: D,
+) -> Result<Option<T>, D::Error> {
+    Ok(T::deserialize(serde_json::Value::deserialize(deserializer)?).ok())
 }

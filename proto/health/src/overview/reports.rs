@@ -54,17 +54,17 @@ impl JournalReport {
 mod tests {
     use crate::model::{
         ExpectedTxids, Hours, JournalInfo, JournalNodeHours, JournalNodeInfo, RestartReport,
-        ShutdownPhase,
+        ShutdownPhase, Standing,
     };
     use crate::overview::{Journal, JournalNode, JournalNodeState, JournalReport};
 
-    fn report(last_txid: u64, standing: &str) -> JournalReport {
+    fn report(last_txid: u64, standing: Standing) -> JournalReport {
         JournalReport {
             at_ms: 0,
             committed_txid: Some(last_txid),
             node: JournalNode {
                 state: Some(JournalNodeState::Ok),
-                standing: Some(standing.into()),
+                standing: Some(standing),
                 last_txid: Some(last_txid),
                 ..JournalNode::default()
             },
@@ -106,16 +106,20 @@ mod tests {
     #[test]
     fn lagging_and_excluded_nodes_are_found_by_comparison_with_the_others() {
         use JournalNodeState::{Behind, NotFormatted, Ok, OutOfStep, Unreachable};
-        let (journal, _) = compare(vec![report(9, "in-step"), report(7, "in-step")]);
+        let (journal, _) = compare(vec![report(9, Standing::InSync), report(7, Standing::InSync)]);
         assert_eq!((journal.needed, journal.committed_txid), (Some(2), Some(9)));
         assert_eq!(journal.nodes[1].lag_txns, Some(2));
         assert_eq!(journal.nodes[1].state, Some(Behind));
-        let left_out =
-            [report(9, "in-step"), report(9, "out-of-step"), report(9, "awaiting-writer")];
+        let left_out = [
+            report(9, Standing::InSync),
+            report(9, Standing::Excluded),
+            report(9, Standing::AwaitingWriter),
+        ];
         assert_eq!(states(left_out.to_vec()), [Some(Ok), Some(OutOfStep), Some(OutOfStep)]);
-        let idle = [report(9, "idle"), report(9, "awaiting-writer")];
+        let idle = [report(9, Standing::Idle), report(9, Standing::AwaitingWriter)];
         assert_eq!(states(idle.to_vec()), [Some(Ok); 2]);
-        let mut without = [report(9, "in-step"), report(0, "idle"), report(0, "idle")];
+        let mut without =
+            [report(9, Standing::InSync), report(0, Standing::Idle), report(0, Standing::Idle)];
         without[1].node.state = Some(NotFormatted);
         without[2].node.state = Some(Unreachable);
         assert_eq!(states(without.to_vec()), [Some(Ok), Some(NotFormatted), Some(Unreachable)]);
@@ -124,9 +128,9 @@ mod tests {
 
     #[test]
     fn a_full_disk_is_reported_before_its_consequences() {
-        let mut full = report(7, "out-of-step");
+        let mut full = report(7, Standing::Excluded);
         (full.node.free_bytes, full.node.reserve_bytes) = (Some(3 << 20), Some(100 << 20));
-        let (journal, _) = compare(vec![report(9, "in-step"), full]);
+        let (journal, _) = compare(vec![report(9, Standing::InSync), full]);
         let node = &journal.nodes[1];
         assert_eq!((node.state, node.lag_txns), (Some(JournalNodeState::OutOfService), Some(2)));
         let why = "the disk is full (3 MiB free, 100 MiB required)";
@@ -136,11 +140,11 @@ mod tests {
     #[test]
     fn a_recent_write_to_hadoop_journalnodes_indicates_a_writer() {
         let javas = |last_write_ms| {
-            let mut report = report(9, "");
+            let mut report = report(9, Standing::Idle);
             (report.node.standing, report.node.last_write_ms) = (None, Some(last_write_ms));
             report
         };
-        let left_out = || report(9, "awaiting-writer");
+        let left_out = || report(9, Standing::AwaitingWriter);
         use JournalNodeState::{Ok, OutOfStep};
         let written = vec![javas(hadoop_process::tools::time::now_ms()), left_out()];
         assert_eq!(states(written), [Some(Ok), Some(OutOfStep)]);
@@ -150,7 +154,8 @@ mod tests {
     #[test]
     fn what_a_majority_has_is_committed() {
         let committed = |txids: &[u64]| {
-            let javas = |txid| JournalReport { committed_txid: None, ..report(txid, "") };
+            let javas =
+                |txid| JournalReport { committed_txid: None, ..report(txid, Standing::Idle) };
             committed(&txids.iter().copied().map(javas).collect::<Vec<_>>())
         };
         assert_eq!(committed(&[7, 9, 8]), Some(8));
@@ -171,11 +176,11 @@ mod tests {
                     ..JournalNodeHours::default()
                 }],
             };
-            JournalReport { hours: Some(hours), ..report(1, "in-step") }
+            JournalReport { hours: Some(hours), ..report(1, Standing::InSync) }
         };
         let reports = vec![
             sampled(1000, &[1.0, 2.0, 3.0]),
-            report(1, "idle"),
+            report(1, Standing::Idle),
             sampled(1001, &[5.0, 0.0, 7.0]),
         ];
         let hours = compare(reports).1.unwrap();

@@ -137,7 +137,7 @@ impl From<&JournalNodeInfo> for JournalNode {
         Self {
             address: node.address.clone(),
             state,
-            standing: node.standing.map(|standing| standing.to_string().into()),
+            standing: node.standing,
             reason: error_text(&node.state)
                 .or_else(|| node.reason.clone())
                 .filter(|why| !why.is_empty()),

@@ -1,7 +1,7 @@
 //! Tests each assessment rule by making a single change to a sample cluster.
 
 use super::state;
-use crate::model::{Election, Level, NameNodeState, Pause, Verdict};
+use crate::model::{Election, Level, NameNodeState, Pause, Standing, Verdict};
 use crate::overview::{JournalNode, JournalNodeState, NameNode, Overview};
 
 const ALL_WELL: &str = include_str!("../testdata/all-well.json");
@@ -251,7 +251,7 @@ fn silent_journalnodes_are_trouble_but_unlisted_ones_are_not() {
 #[test]
 fn a_journalnode_that_reports_its_exclusion_is_not_in_sync() {
     let verdict = changed(ALL_WELL, |state| {
-        journalnode(state, 0).standing = Some("out-of-step".into());
+        journalnode(state, 0).standing = Some(Standing::Excluded);
     });
     assert_eq!(verdict.margins.journalnodes.detail.to_string(), "2 of 3 in sync, 2 needed");
     assert_eq!(outline(&verdict).2, ["any: hdfs dfsadmin -rollEdits"]);
@@ -493,7 +493,7 @@ fn the_remedy_for_a_full_disk_is_free_space_and_not_a_roll() {
     let verdict = changed(ALL_WELL, |state| {
         let node = journalnode(state, 1);
         (node.state, node.standing) =
-            (Some(JournalNodeState::OutOfService), Some("out-of-step".into()));
+            (Some(JournalNodeState::OutOfService), Some(Standing::Excluded));
         (node.free_bytes, node.reserve_bytes) = (Some(0), Some(100 << 20));
     });
     assert_eq!(outline(&verdict).2, ["jn2: df -h"]);

@@ -32,7 +32,7 @@ pub(super) async fn read_by_rpc(connections: &SharedConnections, since: TxId) ->
         if kernel::link(kernel::current(), journalnode_address(index)) == Link::Closed {
             sleep(HANDSHAKE_DURATION * (index as u32 + 1)).await;
         }
-        let before = journal_host::node(index).status().filter(|status| !status.out_of_step);
+        let before = journal_host::node(index).status().filter(|status| !status.is_excluded());
         let log = connections.journaled_edits(index, since).await?;
         let has_cache =
             journal_host::node(index).status().is_some_and(|it| it.cache_bytes > Some(0));
