@@ -122,8 +122,17 @@ export const VARIANTS = {
     patch({ journal: { nodes } }) {
       Object.assign(nodes[0], { state: 'behind', standing: 'in-step', lag_txns: 280, sync_p50_micros: 1_500_000, sync_p99_micros: 1_500_000 });
       Object.assign(nodes[1], { state: 'out-of-step', standing: null });
+      delete nodes[2].sync_state;
     },
     texts: { [journalState(1)]: [/^\s*lagging\s+missing committed transactions$/], [journalState(2)]: [/^\s*excluded/], [journalState(3)]: [/^\s*excluded/] },
+  },
+  'exact-sync-states': {
+    base: 'journalnode-left-out',
+    patch({ journal: { nodes } }) {
+      Object.assign(nodes[0], { state: 'behind', sync_state: 'excluded', standing: 'awaiting-writer', java: true, lag_txns: 280 });
+      Object.assign(nodes[1], { state: 'out-of-step', sync_state: 'resuming', standing: 'awaiting-writer' });
+    },
+    texts: { [journalState(1)]: [/^\s*excluded/], [journalState(2)]: [/^\s*resuming/] },
   },
   'fencing-controller-down': {
     base: 'paused',

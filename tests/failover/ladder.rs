@@ -7,7 +7,8 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use hadoop_health::overview::{JournalNodeState, Nameservice, Overview};
+use hadoop_health::model::SyncState;
+use hadoop_health::overview::{Nameservice, Overview};
 use system_tests::cluster::Load;
 use system_tests::ha::HaCluster;
 use system_tests::hadoop::FailoverControllerKind::{self, Java, Rust};
@@ -43,7 +44,7 @@ fn each_migration_step_works_and_can_be_rolled_back() {
             nn1.controller_java == Some(true)
                 // An ordinary user may not check the health, and Hadoop's ZKFC does not report it.
                 && (nn1.healthy, spare_namenodes) == (None, Some(Some(1)))
-                && seen.journal.nodes.iter().all(|node| node.state == Some(JournalNodeState::Ok))
+                && seen.journal.nodes.iter().all(|node| node.state == Some(Ok(SyncState::InSync)))
                 && nn1.checkpoint_ms.is_some()
                 && nn2.lag_txns.is_some()
                 && seen.journal.nodes.iter().all(|node| node.last_write_ms.is_some())

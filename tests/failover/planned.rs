@@ -5,7 +5,8 @@ use std::net::SocketAddrV4;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use hadoop_health::overview::{JournalNode, JournalNodeState, Overview};
+use hadoop_health::model::SyncState;
+use hadoop_health::overview::{JournalNode, Overview};
 use rustix::process::Signal;
 use system_tests::cluster::Load;
 use system_tests::ha::HaCluster;
@@ -138,7 +139,7 @@ fn ensure_seen(page: SocketAddrV4, headline: &str) -> Result<()> {
         let nameservice = &overview.nameservices[0];
         let verdict = nameservice.verdict.as_ref().context("no verdict")?;
         ensure!(&*verdict.headline == headline, "{overview:#?}");
-        let is_ok = |node: &JournalNode| node.state == Some(JournalNodeState::Ok);
+        let is_ok = |node: &JournalNode| node.state == Some(Ok(SyncState::InSync));
         ensure!(nameservice.journal.nodes.iter().filter(|node| is_ok(node)).count() == 3);
         ensure!(nameservice.namenodes[1].controller_java == Some(true), "{overview:#?}");
         Ok(Some(()))

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use hadoop_health::model::ShutdownPhase;
-use hadoop_health::overview::{JournalNodeState, JournalReport};
+use hadoop_health::model::{ShutdownPhase, SyncState};
+use hadoop_health::overview::JournalReport;
 use hadoop_ipc::client::Target;
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -30,12 +30,12 @@ impl NodeReport {
         let obstacle = if phase != ShutdownPhase::Serving {
             // The node only delays its exit for the old writer, and for at most 20 s.
             Some("the node is shutting down".to_owned())
-        } else if node.state == Some(JournalNodeState::OutOfService) {
+        } else if node.state == Some(Ok(SyncState::OutOfService)) {
             Some("the node is out of service".to_owned())
         } else {
             node.full_disk()
         };
-        let lacks_journal = node.state == Some(JournalNodeState::NotFormatted);
+        let lacks_journal = node.state == Some(Ok(SyncState::NotFormatted));
         Self { obstacle, lacks_journal, is_from_hadoop: false }
     }
 }

@@ -75,8 +75,8 @@ impl Readiness {
             )),
             Standing::Excluded => {
                 return self.reasons.push(format!(
-                    "journal {id} is out of sync: the writer has excluded this node until the next \
-                     edit log roll. {ROLL_ADVICE}"
+                    "journal {id} is excluded: the writer skips this node until the next edit log \
+                     roll. {ROLL_ADVICE}"
                 ));
             }
         }
@@ -347,7 +347,7 @@ mod tests {
     fn a_possibly_excluded_node_is_not_ready_but_an_idle_node_is() {
         let standing = |name: &str, standing| JournalStatus { standing, ..status(name, true) };
         for (standing, hint) in [
-            (standing("a", Standing::Excluded), "is out of sync: the writer has excluded"),
+            (standing("a", Standing::Excluded), "is excluded: the writer skips this node"),
             (standing("a", Standing::AwaitingWriter), "in the next 1s"),
         ] {
             let readiness = Readiness::new(&[standing]).finish();

@@ -126,7 +126,7 @@ pub enum HistoryKind {
         step: String,
     },
     /// The writer has excluded this node.
-    #[display("out of sync")]
+    #[display("excluded")]
     OutOfStep,
     /// The node is in sync with a writer again.
     #[display("back in sync")]

@@ -182,9 +182,8 @@ impl Journal {
         let was_out_of_step = self.out_of_step.swap(true, Relaxed);
         self.catch_up.roll_wanted.notify_one();
         if !was_out_of_step {
-            warn!(journal = %self.id, "out of sync: the writer has excluded this node. The \
-                exclusion will end at the next edit log roll, unless the previous log line reports \
-                another cause");
+            warn!(journal = %self.id, "the writer has excluded this node. The exclusion will end \
+                at the next edit log roll, unless the previous log line reports another cause");
             self.record_event(HistoryKind::OutOfStep, None);
         }
     }

@@ -15,8 +15,9 @@ use hadoop_conf::nameservices::internal_nameservices;
 use hadoop_health::journal_client::Caller;
 use hadoop_health::model::{
     ClusterInfo, EnsembleInfo, Hours, JournalInfo, NameserviceInfo, PollError, PollErrorKind,
+    SyncState,
 };
-use hadoop_health::overview::{JournalNode, JournalNodeState, JournalReport, Overview, Response};
+use hadoop_health::overview::{JournalNode, JournalReport, Overview, Response};
 use hadoop_health::poll::{ClusterAccess, NameservicePoller, Reader, judge_cluster};
 use hadoop_health::poll_cache::PollCache;
 use hadoop_health::web::Credentials;
@@ -151,9 +152,9 @@ pub(crate) fn report(journal: &Journal) -> JournalReport {
     let syncs = metrics.sync_quantiles().first().map(|(_, syncs)| *syncs).unwrap_or_default();
     let has_synced = syncs.count > 0;
     let state = match &status.out_of_service {
-        _ if !status.is_formatted() => JournalNodeState::NotFormatted,
-        Some(_) => JournalNodeState::OutOfService,
-        None => JournalNodeState::Ok,
+        _ if !status.is_formatted() => SyncState::NotFormatted,
+        Some(_) => SyncState::OutOfService,
+        None => SyncState::InSync,
     };
     let awaited = status.rejoin.as_ref().map(|rejoin| rejoin.waiting_for.as_str());
     let txid = |txid: TxId| u64::try_from(txid.0).ok();
@@ -161,7 +162,7 @@ pub(crate) fn report(journal: &Journal) -> JournalReport {
         at_ms: now_ms(),
         committed_txid: status.committed_txid.and_then(txid),
         node: JournalNode {
-            state: Some(state),
+            state: Some(Ok(state)),
             standing: Some(status.standing),
             reason: status.out_of_service.as_deref().or(awaited).map(Into::into),
             java: Some(false),

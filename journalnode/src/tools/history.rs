@@ -80,9 +80,14 @@ fn row(event: &HistoryEvent) -> [Cell; 6] {
         "segment-replaced" | "out-of-step" => Some(Tone::Warning),
         _ => None,
     };
+    let what = match event.what.as_str() {
+        "out-of-step" => "excluded",
+        "in-step" => "in sync",
+        other => other,
+    };
     [
         utc_with_ms(event.at_ms).into(),
-        Cell::state(event.what.replace("-step", "-sync"), tone),
+        Cell::state(what, tone),
         shown(event.epoch).into(),
         txids(event).into(),
         shown(event.peer.as_ref()).into(),

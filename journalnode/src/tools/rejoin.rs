@@ -124,7 +124,7 @@ fn request(root: &Path) -> anyhow::Result<()> {
         ensure!(
             Instant::now() < deadline,
             "no JournalNode has accepted the request for {shown} within {ACCEPT_TIMEOUT:?}, so it \
-             was withdrawn. Check that `journalnode status` shows this node as not-formatted, and \
+             was withdrawn. Check that `journalnode status` shows this node as not formatted, and \
              run this command as the JournalNode's user. If the disk was mounted after the \
              JournalNode started, restart the JournalNode first"
         );

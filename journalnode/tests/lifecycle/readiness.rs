@@ -66,7 +66,7 @@ fn a_node_that_was_restarted_is_not_ready_before_a_segment_started_there() {
     let batch = requests::journal(requests::info("j", 1, 2), 1, 4, 1);
     let refused = connection.call("journal", &batch).refused();
     assert!(refused.0.ends_with("JournalOutOfSyncException"), "{refused:?}");
-    assert_not_ready(&node, "out of sync");
+    assert_not_ready(&node, "is excluded");
 
     let end = requests::finalize(requests::info("j", 1, 3), 1, 3);
     connection.call("finalizeLogSegment", &end).ok::<()>();
@@ -82,7 +82,7 @@ fn a_heartbeat_reveals_a_missed_batch_in_an_open_segment() {
     let mut writer = begin(&node);
     let heartbeat = HeartbeatRequestProto { req_info: requests::info("j", 1, 5) };
     writer.call("heartbeat", &heartbeat).ok::<()>();
-    assert_not_ready(&node, "out of sync");
+    assert_not_ready(&node, "is excluded");
 }
 
 #[test]

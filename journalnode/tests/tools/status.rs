@@ -34,7 +34,12 @@ fn nodes_in_sync_are_shown_as_a_table_of_metrics() {
     assert_eq!(ran.status, 0, "{ran:?}");
     let headline = "(no nameservice), journal j: 3 of 3 in sync, 2 needed: quorum; committed 4\n";
     assert!(ran.out.starts_with(headline), "{}", ran.out);
-    assert_eq!(ran.out.lines().filter(|line| line.contains("  ok  ")).count(), 3, "{}", ran.out);
+    assert_eq!(
+        ran.out.lines().filter(|line| line.contains("  in sync  ")).count(),
+        3,
+        "{}",
+        ran.out
+    );
 
     let ran = status(&quorum.uri(), &["--json"]);
     let json = ran.json();

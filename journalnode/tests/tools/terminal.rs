@@ -115,7 +115,7 @@ fn a_table_fits_the_terminal_and_is_whole_in_a_pipe() {
         let words = |text: &str| text.split_whitespace().count();
         assert_eq!(words(&shown), words(&piped) + (parts - 1) * first_column, "{shown}\n{piped}");
     }
-    assert!(on_terminal(command(arguments), 80, None).contains("  \u{1b}[32mok\u{1b}[0m  "));
+    assert!(on_terminal(command(arguments), 80, None).contains("  \u{1b}[32min sync\u{1b}[0m  "));
 }
 
 #[test]

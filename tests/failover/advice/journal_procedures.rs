@@ -27,7 +27,8 @@ fn change_nodes(console: &mut Console, old: &[&str], new: &[&str]) -> Result<()>
     console.run_on(&kept, "systemctl reload journalnode")?;
     for host in new.iter().filter(|host| !old.contains(host)) {
         console.run(host, "systemctl start journalnode && journalnode rejoin")?;
-        console.repeat("client", &format!("journalnode status | grep -E '{host}:8485 +ok'"))?;
+        console
+            .repeat("client", &format!("journalnode status | grep -E '{host}:8485 +in sync'"))?;
     }
     Ok(())
 }

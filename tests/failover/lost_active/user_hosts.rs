@@ -7,7 +7,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use hadoop_health::overview::{JournalNodeState, Overview};
+use hadoop_health::model::SyncState;
+use hadoop_health::overview::Overview;
 use system_tests::cluster::Load;
 use system_tests::ha::{JOURNALS, NAMENODES, QUORUM, Restart, UserHosts, UserProcess};
 use system_tests::hadoop::FailoverControllerKind::{Java, Rust};
@@ -115,7 +116,7 @@ fn ensure_javas_journalnodes_are_seen(hosts: &UserHosts) -> Result<()> {
         let journal = &overview.nameservices[0].journal;
         let in_step = journal.nodes.iter().filter(|node| {
             let has_last = node.last_txid.is_some_and(|last| last > 0);
-            node.java == Some(true) && node.state == Some(JournalNodeState::Ok) && has_last
+            node.java == Some(true) && node.state == Some(Ok(SyncState::InSync)) && has_last
         });
         ensure!(in_step.count() == 3, "{journal:#?}");
         Ok(Some(()))

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, join_all};
+use hadoop_health::model::SyncState;
 use hadoop_health::model::{RestartReport, ShutdownPhase};
-use hadoop_health::overview::JournalNodeState;
 use hadoop_ipc::server::{
     Authorize, Call, CallError, Protocol, ProtocolDescriptor, RpcException, Server, ServerOptions,
     decode_request,
@@ -102,8 +102,8 @@ impl FakeNode {
         node.reserve_bytes = Some(1 << 20);
         match self.condition {
             Condition::FullDisk => node.free_bytes = Some(0),
-            Condition::OutOfService => node.state = Some(JournalNodeState::OutOfService),
-            Condition::NotFormatted => node.state = Some(JournalNodeState::NotFormatted),
+            Condition::OutOfService => node.state = Some(Ok(SyncState::OutOfService)),
+            Condition::NotFormatted => node.state = Some(Ok(SyncState::NotFormatted)),
             Condition::Stopping => {
                 let shutdown = ShutdownPhase::Waiting;
                 report.restart = Some(RestartReport { shutdown, ..RestartReport::default() });

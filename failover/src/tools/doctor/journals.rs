@@ -110,8 +110,8 @@ fn check_node(node: &JournalNodeInfo, newest: Option<u64>) -> Finding {
             ),
             SEE_STATUS,
         ),
-        (Ok(SyncState::Excluded | SyncState::Lagging), _) => {
-            doubtful("not in sync".to_owned(), SEE_STATUS)
+        (Ok(state @ (SyncState::Excluded | SyncState::Lagging)), _) => {
+            doubtful(state.to_string(), SEE_STATUS)
         }
         _ if node.damaged_segments > Some(0) => {
             doubtful("has a damaged segment".to_owned(), SEE_STATUS)

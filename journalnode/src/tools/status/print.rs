@@ -5,6 +5,7 @@ use hadoop_health::model::{
     Implementation, IndexProgress, JournalInfo, JournalNodeDetails, JournalNodeInfo, JournalQuorum,
     PollError, PollErrorKind, Standing, SyncState,
 };
+use hadoop_health::overview::JournalNode;
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::table::{self, Cell, shown};
 use hadoop_process::tools::terminal::{OutputStyle, Tone, line};
@@ -141,27 +142,18 @@ fn headline(status: &QuorumStatus, style: OutputStyle) -> String {
     )
 }
 
-/// Returns the stable name of the node's state, for use in scripts.
-fn state_name(node: &JournalNodeInfo) -> &'static str {
-    match node.state {
-        Ok(SyncState::InSync) => "ok",
-        Ok(SyncState::Resuming) => "out-of-step",
-        Ok(SyncState::Excluded) if node.lag_txns <= Some(0) => "out-of-step",
-        Ok(SyncState::Lagging | SyncState::Excluded) => "behind",
-        Ok(SyncState::OutOfService) => "out-of-service",
-        Ok(SyncState::NotFormatted) => "not-formatted",
-        Err(_) => "unreachable",
-    }
-}
-
 fn row(node: &JournalNodeInfo) -> [Cell; 13] {
     let state = match node.state {
         _ if denial(node).is_some() => "not checked".into(),
-        Ok(SyncState::InSync) => Cell::state(state_name(node), Tone::Good),
-        Ok(SyncState::Lagging | SyncState::Excluded | SyncState::Resuming) => {
-            Cell::state(state_name(node), Tone::Warning)
+        Err(_) => Cell::state("unreachable", Tone::Bad),
+        Ok(state) => {
+            let tone = match state {
+                SyncState::InSync => Tone::Good,
+                SyncState::Lagging | SyncState::Excluded | SyncState::Resuming => Tone::Warning,
+                SyncState::OutOfService | SyncState::NotFormatted => Tone::Bad,
+            };
+            Cell::state(state.to_string(), tone)
         }
-        _ => Cell::state(state_name(node), Tone::Bad),
     };
     let details = node.details.clone().unwrap_or_default();
     let sync_p99 = node.sync_p99_micros.map(Duration::from_micros);
@@ -330,9 +322,11 @@ fn node_json(journal: &JournalInfo, node: &JournalNodeInfo) -> Value {
     let lag_txns = journal.committed_txid.unwrap_or(0).saturating_sub(node.last_txid.unwrap_or(0));
     let standing =
         if node.is(SyncState::Excluded) { Some(Standing::Excluded) } else { node.standing };
+    let overview = json!(JournalNode::from(node));
     let mut json = json!({
         "address": node.address,
-        "state": state_name(node),
+        "state": overview["state"],
+        "sync_state": overview["sync_state"],
         "reachable": node.state.is_ok(),
         "access_denied": denial(node).is_some(),
         "reason": failure(node).map(|error| &error.message),
@@ -444,7 +438,7 @@ mod tests {
         let expected = "\
 j, journal j: 0 of 2 in sync, 2 needed: NO QUORUM; committed 40
   NODE        STATE        EPOCH  WRITER  SEGMENT  LAST TXID  COMMITTED  LAG  SYNC P99  WROTE  FREE   INDEX              VERSION
-  n1:8485     out-of-step  2      2       8        40         40         0    1.25ms    -      5 GiB  rebuilding 3 of 9  3.4.3, r1
+  n1:8485     excluded     2      2       8        40         40         0    1.25ms    -      5 GiB  rebuilding 3 of 9  3.4.3, r1
   node2:8485  unreachable  -      -       -        -          -          -    -         -      -      -                  -
   n1:8485: the disk has been stalled for 3s
   n1:8485: the index is 33% built, 2 min 5 s left

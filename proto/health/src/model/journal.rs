@@ -4,6 +4,7 @@ pub(super) mod methods;
 pub(super) mod quorum;
 pub(super) mod restart;
 pub(super) mod standing;
+pub(super) mod sync_state;
 
 use std::ops::RangeInclusive;
 
@@ -12,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use self::restart::RestartReport;
 use self::standing::Standing;
+use self::sync_state::SyncState;
 use super::hours::Hours;
 use super::namenode::Implementation;
 use super::parts::JournalPartFailures;
@@ -72,7 +74,8 @@ pub struct Archive {
 pub struct JournalNodeInfo {
     /// `host:port` of the RPC server.
     pub address: Text,
-    /// The node's state. The lagging and excluded states are set only by [`JournalInfo::compare`].
+    /// The verdict on the node, or the reason why the node has not reported. Only
+    /// [`JournalInfo::compare`] finds that a node is lagging, excluded or resuming.
     pub state: Polled<SyncState>,
     /// The reason why the state is not [`SyncState::InSync`].
     pub reason: Option<Text>,
@@ -129,25 +132,6 @@ pub struct JournalNodeInfo {
     pub failed_parts: JournalPartFailures,
     /// The values that only `journalnode status` shows.
     pub details: Option<JournalNodeDetails>,
-}
-
-/// The state of a responsive JournalNode.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SyncState {
-    /// The node has every committed transaction, and nothing indicates that the writer has excluded
-    /// it.
-    InSync,
-    /// The node lacks committed transactions, but the writer may still be sending to it.
-    Lagging,
-    /// The writer has excluded the node, and sends it no edits until the next segment starts.
-    Excluded,
-    /// The node has missed nothing during a restart, but its peers have not confirmed that yet, or
-    /// the writer's next call may still go to the previous process and fail.
-    Resuming,
-    /// The node's disk has failed or is full, or its journal belongs to another namespace.
-    OutOfService,
-    /// The node does not have the journal.
-    NotFormatted,
 }
 
 /// Details from a JournalNode's manifest and JMX beans. Hadoop's JournalNode does not provide most

@@ -39,9 +39,10 @@ pub use journal::methods::{
 pub use journal::quorum::JournalQuorum;
 pub use journal::restart::{RestartReport, ShutdownPhase};
 pub use journal::standing::Standing;
+pub use journal::sync_state::SyncState;
 pub use journal::{
     Archive, ExpectedTxids, IndexProgress, JournalInfo, JournalNodeDetails, JournalNodeInfo,
-    LogEnd, SNAPSHOT_FAILURE, SyncState, full_disk, set_aside_foreign_nodes,
+    LogEnd, SNAPSHOT_FAILURE, full_disk, set_aside_foreign_nodes,
 };
 pub use namenode::{
     Condition, ControllerInfo, Fact, Health, Implementation, LateRole, NameNodeFacts, NameNodeInfo,

@@ -6,8 +6,9 @@ use std::ops::RangeInclusive;
 
 use super::election::{Election, Failover, OngoingFailover};
 use super::host::AccessResult;
+use super::journal::JournalInfo;
 use super::journal::quorum::JournalQuorum;
-use super::journal::{JournalInfo, SyncState};
+use super::journal::sync_state::SyncState;
 use super::namenode::{Health, LateRole, NameNodeInfo, NameNodeState};
 use super::parts::PartFailure;
 use super::poll_error::{PollError, PollErrorKind, Polled};

@@ -1,10 +1,10 @@
 //! Converts a JournalNode's report to the cluster model.
 
-use super::model::{JournalNode, JournalNodeState};
+use super::model::JournalNode;
 use super::reports::JournalReport;
 use crate::model::{
     Archive, Implementation, JournalNodeInfo, PollError, PollErrorKind, Polled, SNAPSHOT_FAILURE,
-    Standing, SyncState, Text,
+    SyncState, Text,
 };
 
 /// Recognizes a snapshot failure in an old `backup-report.json`, which has no field for it.
@@ -24,8 +24,6 @@ impl From<JournalReport> for JournalNodeInfo {
     fn from(report: JournalReport) -> Self {
         let JournalReport { committed_txid, node, hours, archive, restart, .. } = report;
         Self {
-            // Whether the node is excluded is determined later, by comparing it with the others.
-            state: reported_state(&node),
             committed_txid,
             hours,
             snapshot_failure: report.snapshot_failure.or(snapshot_failure(archive.as_ref())),
@@ -43,28 +41,18 @@ impl From<JournalReport> for JournalNodeInfo {
 }
 
 fn reported_state(node: &JournalNode) -> Polled<SyncState> {
-    match node.state.ok_or_else(PollError::not_polled)? {
-        JournalNodeState::Ok => Ok(SyncState::InSync),
-        JournalNodeState::Behind => Ok(SyncState::Lagging),
-        JournalNodeState::OutOfStep => Ok(SyncState::Excluded),
-        JournalNodeState::OutOfService => Ok(SyncState::OutOfService),
-        JournalNodeState::NotFormatted => Ok(SyncState::NotFormatted),
-        JournalNodeState::Unreachable => Err(error(PollErrorKind::Silent, node.reason.as_ref())),
+    match node.state.as_ref().ok_or_else(PollError::not_polled)? {
+        Ok(state) => Ok(node.sync_state.unwrap_or(*state)),
+        Err(failure) => Err(error(failure.kind, node.reason.as_ref())),
     }
 }
 
 pub(super) fn journalnode(node: JournalNode) -> JournalNodeInfo {
-    let standing = node.standing;
-    let state = reported_state(&node).map(|state| match (state, standing) {
-        (SyncState::InSync | SyncState::Lagging, Some(Standing::Excluded))
-        | (SyncState::Lagging, Some(Standing::AwaitingWriter)) => SyncState::Excluded,
-        _ => state,
-    });
     JournalNodeInfo {
+        state: reported_state(&node),
         address: node.address,
-        state,
         reason: node.reason,
-        standing,
+        standing: node.standing,
         implementation: node.java.map(implementation),
         last_txid: node.last_txid,
         lag_txns: node.lag_txns,

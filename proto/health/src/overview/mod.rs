@@ -8,14 +8,14 @@ mod reports;
 mod responses;
 #[cfg(feature = "testing")]
 mod samples;
+mod state_key;
 mod to_overview;
 
 #[cfg(test)]
 mod tests;
 
 pub use model::{
-    Journal, JournalNode, JournalNodeState, NameNode, Nameservice, Overview, ZooKeeper,
-    ZooKeeperServer,
+    Journal, JournalNode, NameNode, Nameservice, Overview, ZooKeeper, ZooKeeperServer,
 };
 pub use reports::JournalReport;
 pub use responses::Response;

@@ -6,9 +6,10 @@ use std::collections::BTreeMap;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize};
 
+use super::state_key;
 use crate::model::{
-    Archive, Election, Failover, FencingTest, Hours, NameNodeState, OngoingFailover, SilentSource,
-    Standing, Text, Verdict, full_disk,
+    Archive, Election, Failover, FencingTest, Hours, NameNodeState, OngoingFailover, Polled,
+    SilentSource, Standing, SyncState, Text, Verdict, full_disk,
 };
 
 /// The state of one or more nameservices at one point in time. A `…_ms` field that is a point in
@@ -172,8 +173,14 @@ pub struct Journal {
 pub struct JournalNode {
     /// `host:port` of the node's RPC server.
     pub address: Text,
-    /// The node's state compared with the other nodes; `None` if it was not polled.
-    pub state: Option<JournalNodeState>,
+    /// The verdict on the node; `None` if it was not polled. This key has too few values for all
+    /// verdicts: an excluded node that lacks transactions is given as lagging, and a resuming node
+    /// as excluded.
+    #[serde(default, with = "state_key")]
+    pub state: Option<Polled<SyncState>>,
+    /// The exact verdict on a node that has responded. Release 0.2.0 does not send it.
+    #[serde(default, deserialize_with = "known_value", skip_serializing_if = "Option::is_none")]
+    pub sync_state: Option<SyncState>,
     /// What the node itself observes of its writer. Hadoop's JournalNode does not report that, but
     /// is shown as `awaiting-writer` if its metrics indicate no open segment.
     #[serde(default, deserialize_with = "known_value")]
@@ -215,25 +222,6 @@ impl JournalNode {
     pub fn full_disk(&self) -> Option<String> {
         full_disk(self.free_bytes, self.reserve_bytes)
     }
-}
-
-/// The state of a JournalNode relative to its peers, as shown by `journalnode status --json`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum JournalNodeState {
-    /// The node is in sync.
-    Ok,
-    /// The node lacks committed transactions.
-    Behind,
-    /// The node has all committed transactions, but the writer excludes it until the next segment.
-    OutOfStep,
-    /// The node's disk has failed or is full.
-    OutOfService,
-    /// The node does not have the journal.
-    NotFormatted,
-    /// The node's response was missing or incomplete, or its state is unknown to this release.
-    #[serde(other)]
-    Unreachable,
 }
 
 /// Reads a value that only a later release knows as `None`, so that the other fields stay readable.

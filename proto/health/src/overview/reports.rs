@@ -52,18 +52,20 @@ impl JournalReport {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::{Value, json};
+
     use crate::model::{
-        ExpectedTxids, Hours, JournalInfo, JournalNodeHours, JournalNodeInfo, RestartReport,
-        ShutdownPhase, Standing,
+        ExpectedTxids, Hours, JournalInfo, JournalNodeHours, JournalNodeInfo, PollError,
+        PollErrorKind, RestartReport, ShutdownPhase, Standing, SyncState,
     };
-    use crate::overview::{Journal, JournalNode, JournalNodeState, JournalReport};
+    use crate::overview::{Journal, JournalNode, JournalReport};
 
     fn report(last_txid: u64, standing: Standing) -> JournalReport {
         JournalReport {
             at_ms: 0,
             committed_txid: Some(last_txid),
             node: JournalNode {
-                state: Some(JournalNodeState::Ok),
+                state: Some(Ok(SyncState::InSync)),
                 standing: Some(standing),
                 last_txid: Some(last_txid),
                 ..JournalNode::default()
@@ -85,8 +87,8 @@ mod tests {
         (Journal::from(&journal), journal.hours)
     }
 
-    fn states(reports: Vec<JournalReport>) -> Vec<Option<JournalNodeState>> {
-        compare(reports).0.nodes.iter().map(|node| node.state).collect()
+    fn states(reports: Vec<JournalReport>) -> Vec<Value> {
+        compare(reports).0.nodes.iter().map(|node| json!(node)["state"].take()).collect()
     }
 
     #[test]
@@ -105,25 +107,53 @@ mod tests {
 
     #[test]
     fn lagging_and_excluded_nodes_are_found_by_comparison_with_the_others() {
-        use JournalNodeState::{Behind, NotFormatted, Ok, OutOfStep, Unreachable};
         let (journal, _) = compare(vec![report(9, Standing::InSync), report(7, Standing::InSync)]);
         assert_eq!((journal.needed, journal.committed_txid), (Some(2), Some(9)));
         assert_eq!(journal.nodes[1].lag_txns, Some(2));
-        assert_eq!(journal.nodes[1].state, Some(Behind));
+        assert_eq!(journal.nodes[1].state, Some(Ok(SyncState::Lagging)));
         let left_out = [
             report(9, Standing::InSync),
             report(9, Standing::Excluded),
             report(9, Standing::AwaitingWriter),
         ];
-        assert_eq!(states(left_out.to_vec()), [Some(Ok), Some(OutOfStep), Some(OutOfStep)]);
+        assert_eq!(states(left_out.to_vec()), ["ok", "out-of-step", "out-of-step"]);
         let idle = [report(9, Standing::Idle), report(9, Standing::AwaitingWriter)];
-        assert_eq!(states(idle.to_vec()), [Some(Ok); 2]);
+        assert_eq!(states(idle.to_vec()), ["ok"; 2]);
         let mut without =
             [report(9, Standing::InSync), report(0, Standing::Idle), report(0, Standing::Idle)];
-        without[1].node.state = Some(NotFormatted);
-        without[2].node.state = Some(Unreachable);
-        assert_eq!(states(without.to_vec()), [Some(Ok), Some(NotFormatted), Some(Unreachable)]);
+        without[1].node.state = Some(Ok(SyncState::NotFormatted));
+        without[2].node.state = Some(Err(PollError::new(PollErrorKind::Silent, "")));
+        assert_eq!(states(without.to_vec()), ["ok", "not-formatted", "unreachable"]);
         assert_eq!(compare(Vec::new()).0, Journal::default());
+    }
+
+    #[test]
+    fn an_unknown_state_or_standing_leaves_a_report_readable() {
+        let json = json!({"committed_txid": 7, "node": {
+            "address": "", "state": "new", "sync_state": "new", "standing": "new", "reason": "why"}});
+        let node = JournalNodeInfo::from(serde_json::from_value::<JournalReport>(json).unwrap());
+        assert_eq!(node.state, Err(PollError::new(PollErrorKind::Silent, "why")));
+        assert_eq!((node.standing, node.committed_txid), (None, Some(7)));
+    }
+
+    #[test]
+    fn the_key_state_keeps_its_values_and_sync_state_has_the_exact_verdict() {
+        for (verdict, lag_txns, state, sync_state) in [
+            (SyncState::InSync, 0, "ok", "in-sync"),
+            (SyncState::Lagging, 2, "behind", "lagging"),
+            (SyncState::Excluded, 2, "behind", "excluded"),
+            (SyncState::Excluded, 0, "out-of-step", "excluded"),
+            (SyncState::Resuming, 0, "out-of-step", "resuming"),
+            (SyncState::OutOfService, 2, "out-of-service", "out-of-service"),
+            (SyncState::NotFormatted, 0, "not-formatted", "not-formatted"),
+        ] {
+            let lag_txns = Some(lag_txns);
+            let node = JournalNodeInfo { state: Ok(verdict), lag_txns, ..Default::default() };
+            let json = json!(JournalNode::from(&node));
+            assert_eq!([&json["state"], &json["sync_state"]], [state, sync_state]);
+            let read: JournalNode = serde_json::from_value(json.clone()).unwrap();
+            assert_eq!(json!(read), json);
+        }
     }
 
     #[test]
@@ -132,7 +162,8 @@ mod tests {
         (full.node.free_bytes, full.node.reserve_bytes) = (Some(3 << 20), Some(100 << 20));
         let (journal, _) = compare(vec![report(9, Standing::InSync), full]);
         let node = &journal.nodes[1];
-        assert_eq!((node.state, node.lag_txns), (Some(JournalNodeState::OutOfService), Some(2)));
+        assert_eq!(node.state, Some(Ok(SyncState::OutOfService)));
+        assert_eq!(node.lag_txns, Some(2));
         let why = "the disk is full (3 MiB free, 100 MiB required)";
         assert_eq!(node.reason.as_deref(), Some(why));
     }
@@ -145,10 +176,9 @@ mod tests {
             report
         };
         let left_out = || report(9, Standing::AwaitingWriter);
-        use JournalNodeState::{Ok, OutOfStep};
         let written = vec![javas(hadoop_process::tools::time::now_ms()), left_out()];
-        assert_eq!(states(written), [Some(Ok), Some(OutOfStep)]);
-        assert_eq!(states(vec![javas(1_000), left_out()]), [Some(Ok), Some(Ok)]);
+        assert_eq!(states(written), ["ok", "out-of-step"]);
+        assert_eq!(states(vec![javas(1_000), left_out()]), ["ok", "ok"]);
     }
 
     #[test]

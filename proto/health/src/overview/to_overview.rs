@@ -6,8 +6,7 @@ use crate::model::{
     is_restricted,
 };
 use crate::overview::{
-    Journal, JournalNode, JournalNodeState, NameNode, Nameservice, Overview, ZooKeeper,
-    ZooKeeperServer,
+    Journal, JournalNode, NameNode, Nameservice, Overview, ZooKeeper, ZooKeeperServer,
 };
 
 /// Returns the error text if a value was polled and the poll failed.
@@ -126,17 +125,14 @@ impl From<&JournalInfo> for Journal {
 impl From<&JournalNodeInfo> for JournalNode {
     fn from(node: &JournalNodeInfo) -> Self {
         let state = match &node.state {
-            Ok(SyncState::InSync) => Some(JournalNodeState::Ok),
-            Ok(SyncState::Lagging) => Some(JournalNodeState::Behind),
-            Ok(SyncState::Excluded) if node.lag_txns > Some(0) => Some(JournalNodeState::Behind),
-            Ok(SyncState::Excluded | SyncState::Resuming) => Some(JournalNodeState::OutOfStep),
-            Ok(SyncState::OutOfService) => Some(JournalNodeState::OutOfService),
-            Ok(SyncState::NotFormatted) => Some(JournalNodeState::NotFormatted),
-            Err(_) => error_text(&node.state).map(|_| JournalNodeState::Unreachable),
+            Ok(SyncState::Excluded) if node.lag_txns > Some(0) => Some(Ok(SyncState::Lagging)),
+            Err(error) if error.kind == PollErrorKind::NotPolled => None,
+            state => Some(state.clone()),
         };
         Self {
             address: node.address.clone(),
             state,
+            sync_state: node.state.clone().ok(),
             standing: node.standing,
             reason: error_text(&node.state)
                 .or_else(|| node.reason.clone())

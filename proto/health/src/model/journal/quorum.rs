@@ -3,7 +3,8 @@
 
 use hadoop_conf::majority;
 
-use super::{JournalInfo, JournalNodeInfo, SyncState};
+use super::sync_state::SyncState;
+use super::{JournalInfo, JournalNodeInfo};
 use crate::model::poll_error::{PollError, PollErrorKind};
 
 /// Whether a NameNode can write to a majority of the JournalNodes.

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use super::names::{advice, brief, list, step};
 use super::{Opinion, Situation, agreement, edit_log, steps, takeover, writes};
-use crate::model::journal::SyncState;
 use crate::model::journal::quorum::JournalQuorum;
+use crate::model::journal::sync_state::SyncState;
 use crate::model::namenode::{Health, NameNodeInfo, NameNodeState};
 use crate::model::parts::PartFailure;
 use crate::model::poll_error::{PollError, is_restricted};

@@ -6,7 +6,8 @@ use hadoop_process::tools::time::span;
 
 use super::names::{advice, brief, distinct, host, step};
 use super::{Opinion, Situation, namespace};
-use crate::model::journal::{JournalNodeInfo, SyncState};
+use crate::model::journal::JournalNodeInfo;
+use crate::model::journal::sync_state::SyncState;
 use crate::model::namenode::{NameNodeInfo, NameNodeState};
 use crate::model::tailing::CHECKPOINT_TIMEOUT_MS;
 use crate::model::verdict::Step;

@@ -13,8 +13,9 @@ use hadoop_process::tools::time::{span, utc};
 use super::names::{advice, argument, brief, distinct, host, list, step};
 use super::{Situation, edit_log, following, namespace, takeover};
 use crate::model::election::FencingTest;
+use crate::model::journal::JournalNodeInfo;
 use crate::model::journal::quorum::JournalQuorum;
-use crate::model::journal::{JournalNodeInfo, SyncState};
+use crate::model::journal::sync_state::SyncState;
 use crate::model::namenode::{
     Condition, Health, Implementation, NameNodeInfo, NameNodeState, Readiness, SafeMode,
     SafeModeCause,
@@ -169,7 +170,7 @@ fn excluded(situation: &Situation<'_>, active: &NameNodeInfo, names: &[String]) 
         });
     let logs = self_healing.into_iter().map(|(node, name)| {
         let text = format!(
-            "The active NameNode has stopped writing to {name}. An excluded JournalNode normally \
+            "The active NameNode has excluded {name} from writes. An excluded JournalNode normally \
              rejoins within seconds. If {name} does not, check its log for the reason:"
         );
         step(text, "journalctl -t journalnode", Some(host(&node.address)))

@@ -141,13 +141,15 @@ function namenodes(data, ns) {
 
 // The title and the default explanation of each state in which a JournalNode is not in sync.
 const JOURNALNODE_FAULTS = {
-  behind: ['lagging', 'missing committed transactions'],
-  'out-of-step': ['excluded', 'the writer skips this node until the next segment'],
+  lagging: ['lagging', 'missing committed transactions'],
+  excluded: ['excluded', 'the writer skips this node until the next segment'],
+  resuming: ['resuming', 'waiting for its peers or the writer after a restart'],
   'out-of-service': ['out of service', 'the disk has failed or is full'],
   'not-formatted': ['not formatted', 'the journal does not exist on this node'],
 };
-// A lagging node may still receive every batch. Only its standing shows that the writer has excluded it.
-const syncState = ({ state, standing }) => (standing === 'out-of-step' && ['ok', 'behind'].includes(state) ? standing : state);
+// A controller of release 0.2.0 sends no `sync_state`. Its `state` is `behind` for an excluded node that lacks transactions.
+const olderSyncState = ({ state, standing }) => ({ ok: 'in-sync', behind: standing === 'out-of-step' ? 'excluded' : 'lagging', 'out-of-step': 'excluded' }[state] ?? state);
+const syncState = (node) => node.sync_state ?? olderSyncState(node);
 
 function journalnodes(data, ns) {
   const nodes = named(ns.journal.nodes);
@@ -156,11 +158,11 @@ function journalnodes(data, ns) {
     const current = syncState(node);
     if (!known(current)) return orDash(null);
     if (current === 'unreachable') return unanswered(node, node.reason);
-    if (current === 'ok') return ['in sync', node.java ? small('based on its last transaction ID') : node.standing === 'idle' && small('no writer')];
+    if (current === 'in-sync') return ['in sync', node.java ? small('based on its last transaction ID') : node.standing === 'idle' && small('no writer')];
     const [title, explanation] = JOURNALNODE_FAULTS[current] ?? [current];
     return [trouble(title, 'warning'), small(node.reason ?? explanation)];
   };
-  const lag = (node) => orDash(node.lag_txns, (txns) => (txns > 0 && syncState(node) !== 'ok' ? h('b', { class: 'warning' }, digits(txns)) : digits(txns)));
+  const lag = (node) => orDash(node.lag_txns, (txns) => (txns > 0 && syncState(node) !== 'in-sync' ? h('b', { class: 'warning' }, digits(txns)) : digits(txns)));
   const heads = [['JournalNode'], ['State'], ['Last txid', 'number'], ['Lag', 'number'], ['Sync p50', 'number'], ['Sync p99', 'number'], ['Free space', 'number']];
   return section('JournalNodes', known(ns.journal.committed_txid) && `committed txid: ${ns.journal.committed_txid}`, 'cards two',
     table('JournalNodes', heads, nodes.map((node) => ({

@@ -1,8 +1,11 @@
 //! Tests each assessment rule by making a single change to a sample cluster.
 
 use super::state;
-use crate::model::{Election, Level, NameNodeState, Pause, Standing, Verdict};
-use crate::overview::{JournalNode, JournalNodeState, NameNode, Overview};
+use crate::model::{
+    ClusterInfo, Election, JournalInfo, Level, NameNodeState, Pause, PollError, PollErrorKind,
+    Standing, SyncState, Verdict,
+};
+use crate::overview::{JournalNode, NameNode, Overview};
 
 const ALL_WELL: &str = include_str!("../testdata/all-well.json");
 const NO_ACTIVE: &str = include_str!("../testdata/no-active.json");
@@ -25,6 +28,10 @@ fn journalnode(overview: &mut Overview, at: usize) -> &mut JournalNode {
 
 fn election(overview: &mut Overview) -> &mut Election {
     overview.nameservices[0].election.as_mut().unwrap()
+}
+
+fn silent() -> PollError {
+    PollError::new(PollErrorKind::Silent, "")
 }
 
 fn silence(namenode: &mut NameNode) {
@@ -216,7 +223,7 @@ fn a_standby_that_cannot_take_over_is_not_expected_to_take_over_slowly() {
 fn too_few_journalnodes_cause_an_outage() {
     let out_of_service = |state: &mut Overview, nodes: &[usize]| {
         for at in nodes {
-            journalnode(state, *at).state = Some(JournalNodeState::OutOfService);
+            journalnode(state, *at).state = Some(Ok(SyncState::OutOfService));
         }
     };
     let one = changed(ALL_WELL, |state| out_of_service(state, &[2]));
@@ -227,8 +234,8 @@ fn too_few_journalnodes_cause_an_outage() {
          sync, but a quorum requires 2. The NameNode aborts at its next write.";
     expect(&two, TROUBLE, text, &["jn2: dmesg", "jn3: dmesg"]);
     let silent = changed(ALL_WELL, |state| {
-        journalnode(state, 1).state = Some(JournalNodeState::Unreachable);
-        journalnode(state, 2).state = Some(JournalNodeState::Unreachable);
+        journalnode(state, 1).state = Some(Err(silent()));
+        journalnode(state, 2).state = Some(Err(silent()));
     });
     let text = "nn1 is active, but may be unable to write. Whether HDFS can write is unknown from \
          this host: 1 of 3 JournalNodes is in sync, but a quorum requires 2. The NameNode may \
@@ -240,7 +247,7 @@ fn too_few_journalnodes_cause_an_outage() {
 #[test]
 fn silent_journalnodes_are_trouble_but_unlisted_ones_are_not() {
     let verdict = changed(ALL_WELL, |state| {
-        (0..3).for_each(|at| journalnode(state, at).state = Some(JournalNodeState::Unreachable));
+        (0..3).for_each(|at| journalnode(state, at).state = Some(Err(silent())));
     });
     let margin = &verdict.margins.journalnodes;
     assert_eq!((verdict.level, &*margin.summary), (TROUBLE, "Unknown from this host"));
@@ -252,6 +259,9 @@ fn silent_journalnodes_are_trouble_but_unlisted_ones_are_not() {
 fn a_journalnode_that_reports_its_exclusion_is_not_in_sync() {
     let verdict = changed(ALL_WELL, |state| {
         journalnode(state, 0).standing = Some(Standing::Excluded);
+        let polled = ClusterInfo::from(&*state).nameservices.swap_remove(0).journal;
+        let compared = JournalInfo::compare(polled.nodes, polled.committed_txid, true, state.at_ms);
+        state.nameservices[0].journal = (&compared).into();
     });
     assert_eq!(verdict.margins.journalnodes.detail.to_string(), "2 of 3 in sync, 2 needed");
     assert_eq!(outline(&verdict).2, ["any: hdfs dfsadmin -rollEdits"]);
@@ -262,7 +272,7 @@ fn a_disk_is_reported_before_it_fails() {
     let verdict = changed(ALL_WELL, |state| {
         journalnode(state, 0).free_bytes = Some(700 << 20);
         journalnode(state, 1).sync_p99_micros = Some(2_500_000);
-        journalnode(state, 2).state = Some(JournalNodeState::NotFormatted);
+        journalnode(state, 2).state = Some(Ok(SyncState::NotFormatted));
     });
     assert_eq!(verdict.level, WARNING);
     assert_eq!(outline(&verdict).2, ["jn3: df -h", "jn1: df -h", "jn2: iostat -x 1"]);
@@ -308,7 +318,7 @@ fn zookeeper_needs_a_majority_for_a_failover() {
 #[test]
 fn the_verdict_lists_all_findings_of_the_highest_severity() {
     let verdict = changed(ALL_WELL, |state| {
-        journalnode(state, 2).state = Some(JournalNodeState::Behind);
+        journalnode(state, 2).state = Some(Ok(SyncState::Lagging));
         silence(namenode(state, 1));
         state.zookeeper.voters = None;
     });
@@ -365,7 +375,7 @@ fn without_an_active_the_cause_is_named() {
     let text = "No NameNode is active. ZooKeeper is not formatted for automatic failover.";
     expect(&unprepared, TROUBLE, text, &["nn01: zkfc-rs -formatZK"]);
     let quorum = none(|state| {
-        (0..2).for_each(|at| journalnode(state, at).state = Some(JournalNodeState::NotFormatted));
+        (0..2).for_each(|at| journalnode(state, at).state = Some(Ok(SyncState::NotFormatted)));
     });
     let text = "No NameNode is active. HDFS cannot write: 1 of 3 JournalNodes is \
         available, but a quorum requires 2.";
@@ -492,8 +502,7 @@ fn a_host_that_refuses_the_login_is_not_to_be_switched_off() {
 fn the_remedy_for_a_full_disk_is_free_space_and_not_a_roll() {
     let verdict = changed(ALL_WELL, |state| {
         let node = journalnode(state, 1);
-        (node.state, node.standing) =
-            (Some(JournalNodeState::OutOfService), Some(Standing::Excluded));
+        (node.state, node.standing) = (Some(Ok(SyncState::OutOfService)), Some(Standing::Excluded));
         (node.free_bytes, node.reserve_bytes) = (Some(0), Some(100 << 20));
     });
     assert_eq!(outline(&verdict).2, ["jn2: df -h"]);
@@ -527,7 +536,7 @@ fn commands_name_the_nameservice_where_there_are_several() {
     let confirm = changed(NO_ACTIVE, several);
     assert_eq!(outline(&confirm).2, ["any: zkfc-rs confirm-fenced nsd1907/nn1"]);
     let roll = changed(ALL_WELL, |state| {
-        journalnode(state, 0).state = Some(JournalNodeState::OutOfStep);
+        journalnode(state, 0).state = Some(Ok(SyncState::Excluded));
         several(state);
     });
     assert_eq!(outline(&roll).2, ["any: hdfs dfsadmin -fs hdfs://nsd1907 -rollEdits"]);
