@@ -2,7 +2,8 @@
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use hadoop_health::stop::{MemberState, QuorumProbe};
+use hadoop_health::model::SyncState;
+use hadoop_health::stop::QuorumProbe;
 use parking_lot::Mutex;
 
 use crate::sync::RejoinMode;
@@ -38,10 +39,10 @@ impl MissingJournal {
         while let Some(member) = polls.next().await {
             let Some(member) = member else { continue };
             match member.state {
-                MemberState::NotFormatted => continue,
-                MemberState::Unreachable(_) => {}
-                MemberState::Unknown(_) => doubt = Some(member.describe()),
-                _ => {
+                Ok(SyncState::NotFormatted) => continue,
+                Err(_) if member.is_unreachable() => {}
+                Err(_) => doubt = Some(member.describe()),
+                Ok(_) => {
                     return self.remember(Some(format!(
                         "journal {journal} is not formatted on this node, but exists on {}; \
                          {remedy}",

@@ -3,8 +3,8 @@
 //! be outdated. The writer may stop at any moment.
 
 use hadoop_conf::HostPort;
-use hadoop_health::model::ShutdownPhase;
-use hadoop_health::stop::{MemberState, QuorumState, WriterState, quorum};
+use hadoop_health::model::{ShutdownPhase, SyncState};
+use hadoop_health::stop::{QuorumState, WriterState, quorum};
 use stateright::{Checker, Model, Property};
 
 use super::quorum::WriterEvidence;
@@ -59,8 +59,7 @@ const RESTARTED: Node =
 const LEAVING: Process = Process::Running(ShutdownPhase::Leaving);
 
 fn as_polled(nodes: &[Node]) -> QuorumState {
-    let state =
-        |node: &Node| if node.is_in_sync { MemberState::InSync } else { MemberState::Excluded };
+    let state = |node: &Node| if node.is_in_sync { SyncState::InSync } else { SyncState::Excluded };
     let mut polled = quorum(nodes.iter().map(state));
     for (member, node) in polled.members.iter_mut().zip(nodes) {
         member.shutdown = match node.process {

@@ -2,7 +2,8 @@
 //! does no I/O.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
-use hadoop_health::stop::{Member, MemberState, QuorumState, WriterState};
+use hadoop_health::model::SyncState;
+use hadoop_health::stop::{Member, QuorumState, WriterState};
 use journalnode_log::engine::{CommitVerdict, LastBatch};
 
 /// What a stopping node has last found out about the writer of a journal.
@@ -106,17 +107,17 @@ impl RestartRules for QuorumState {
     }
 
     fn needs_roll_to_resume(&self, instance: u32) -> bool {
-        self.own(instance).map_or(self.allows_roll(), |own| own.state != MemberState::Resuming)
+        self.own(instance).map_or(self.allows_roll(), |own| !own.is(SyncState::Resuming))
     }
 
     fn shows_nothing_missed(&self, instance: u32) -> bool {
-        self.own(instance).is_some_and(|own| own.state == MemberState::Resuming)
+        self.own(instance).is_some_and(|own| own.is(SyncState::Resuming))
             && self.members.iter().filter(|member| member.has_journal()).count() >= self.majority()
     }
 
     fn describe_missing(&self) -> String {
         let missing = self.members.iter().filter(|member| !member.is_in_sync());
-        let missing: Vec<_> = missing.map(|one| format!("{} {}", one.address, one.state)).collect();
+        let missing: Vec<_> = missing.map(Member::describe_state).collect();
         match missing.is_empty() {
             true => "another JournalNode is shutting down".to_owned(),
             false => missing.join("; "),
@@ -126,10 +127,11 @@ impl RestartRules for QuorumState {
 
 #[cfg(test)]
 mod tests {
+    use hadoop_health::model::{PollError, PollErrorKind};
     use hadoop_health::stop::quorum;
     use journalnode_log::types::{Epoch, TxId};
 
-    use super::MemberState::{InSync, Lagging, NotFormatted, Unreachable};
+    use super::SyncState::{InSync, Lagging, NotFormatted, Resuming};
     use super::*;
 
     #[test]
@@ -166,10 +168,13 @@ mod tests {
 
     #[test]
     fn only_a_majority_with_the_journal_shows_that_no_edit_was_missed() {
-        let shows =
-            |own, peer| quorum([own, peer, Unreachable(String::new())]).shows_nothing_missed(0);
-        assert!(shows(MemberState::Resuming, InSync));
-        assert!(!shows(MemberState::Resuming, NotFormatted));
+        let shows = |own, peer| {
+            let mut state = quorum([own, peer, InSync]);
+            state.members[2].state = Err(PollError::new(PollErrorKind::Silent, ""));
+            state.shows_nothing_missed(0)
+        };
+        assert!(shows(Resuming, InSync));
+        assert!(!shows(Resuming, NotFormatted));
         assert!(!shows(Lagging, InSync));
     }
 
@@ -203,7 +208,7 @@ mod tests {
         for (epoch, last_txid, verdict) in
             [(4, 9, Confirmed), (4, 10, Confirmed), (4, 8, Unknown), (3, 9, Unknown)]
         {
-            let mut state = quorum([MemberState::Resuming, MemberState::Resuming, Lagging]);
+            let mut state = quorum([Resuming, Resuming, Lagging]);
             for (member, log) in state.members.iter_mut().zip([(4, 9), (epoch, last_txid), (4, 8)])
             {
                 member.promised_epoch = Some(log.0);

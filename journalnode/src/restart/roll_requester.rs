@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use hadoop_conf::HostPort;
 use hadoop_health::stop::{
-    Member, MemberState, NameNodes, Purpose, QuorumProbe, QuorumState, RollError, WriterReach,
+    Member, NameNodes, Purpose, QuorumProbe, QuorumState, RollError, TestFinding, WriterReach,
     WriterState,
 };
 use hadoop_process::task::spawn_blocking;
@@ -163,7 +163,7 @@ impl<'a> RollRequester<'a> {
 
 fn describe_obstacle(quorum: &QuorumState) -> String {
     let missing = quorum.describe_missing();
-    match quorum.members.iter().any(|node| node.state == MemberState::Untestable) {
+    match quorum.members.iter().any(|node| node.test_finding == Some(TestFinding::Untestable)) {
         true => format!(
             "it is unknown whether the NameNode has a quorum: {missing}. This node will be in sync \
              after the standby's next roll"

@@ -21,7 +21,7 @@ pub use namenodes::{NameNodes, RollError};
 pub use probe::QuorumProbe;
 #[cfg(feature = "testing")]
 pub use quorum::quorum;
-pub use quorum::{Member, MemberState, QuorumState, WriterState};
+pub use quorum::{Member, QuorumState, TestFinding, WriterState};
 pub use reach_check::{Purpose, REACH_TIMEOUT};
 pub use stop_check::{StopCheck, StopVerdict};
 pub use writer_reach::WriterReach;

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use crate::model::{JournalNodeInfo, PollErrorKind, ShutdownPhase, SyncState};
+use crate::model::{JournalNodeInfo, PollErrorKind, Polled, ShutdownPhase, SyncState, Text};
 use hadoop_conf::{HostPort, majority};
 
 /// The part of a JournalNode's state that matters for a restart.
@@ -11,10 +11,14 @@ use hadoop_conf::{HostPort, majority};
 pub struct Member {
     /// `host:port` of the node's RPC server.
     pub address: String,
-    /// The node's state.
-    pub state: MemberState,
-    /// The shutdown phase; `None` for Hadoop's JournalNode and for earlier releases, which do not
-    /// announce a shutdown.
+    /// The verdict on the node, or the reason why the node has not reported.
+    pub state: Polled<SyncState>,
+    /// The reason why the node is not in sync.
+    pub reason: Option<Text>,
+    /// The reason why a node that is in sync does not count after a test.
+    pub test_finding: Option<TestFinding>,
+    /// The shutdown phase; `None` for Hadoop's JournalNode, which does not announce a shutdown, and
+    /// for a node that was read from its metrics.
     pub shutdown: Option<ShutdownPhase>,
     /// The node's last transaction, or 0 if it is unknown.
     pub last_txid: u64,
@@ -35,28 +39,10 @@ pub struct Member {
 impl From<&JournalNodeInfo> for Member {
     fn from(node: &JournalNodeInfo) -> Self {
         let state = match &node.state {
-            // Earlier releases do not report whether an idle journal has an open segment.
-            Ok(SyncState::InSync) if node.has_open_segment() => MemberState::InSync,
-            Ok(SyncState::InSync | SyncState::Excluded) => MemberState::Excluded,
-            Ok(SyncState::Lagging) => MemberState::Lagging,
-            Ok(SyncState::Resuming) => MemberState::Resuming,
-            Ok(SyncState::NotFormatted) => MemberState::NotFormatted,
-            Ok(SyncState::OutOfService) => MemberState::OutOfService(
-                node.reason.as_deref().unwrap_or("see its log").to_owned(),
-            ),
-            Err(error)
-                if matches!(
-                    error.kind,
-                    PollErrorKind::Refused
-                        | PollErrorKind::Silent
-                        | PollErrorKind::LateTicket
-                        | PollErrorKind::Disconnected
-                        | PollErrorKind::Unresolved
-                ) =>
-            {
-                MemberState::Unreachable(error.to_string())
-            }
-            Err(error) => MemberState::Unknown(error.to_string()),
+            // The metrics of an idle `journalnode` do not show whether a segment is open. Without
+            // an open segment, the writer's next batch would fail.
+            Ok(SyncState::InSync) if !node.has_open_segment() => Ok(SyncState::Excluded),
+            state => state.clone(),
         };
         let restart = node.restart.unwrap_or_default();
         let duration = |ms: u32| Duration::from_millis(ms.into());
@@ -65,6 +51,8 @@ impl From<&JournalNodeInfo> for Member {
         Self {
             address: node.address.to_string(),
             state,
+            reason: node.reason.clone(),
+            test_finding: None,
             shutdown: node.restart.map(|restart| restart.shutdown),
             last_txid: node.last_txid.unwrap_or(0),
             segment_first_txid: next_segment.max(listed_segment),
@@ -79,22 +67,10 @@ impl From<&JournalNodeInfo> for Member {
     }
 }
 
-/// The state of a JournalNode. The `Display` text is meant to follow the node's address in a
-/// message.
+/// The result of a test that a node has not passed. The `Display` text is meant to follow the
+/// node's address in a message.
 #[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
-pub enum MemberState {
-    /// The node has an in-progress segment open and has received every edit.
-    #[display("is in sync")]
-    InSync,
-    /// The node lacks edits, but the writer may still be sending them.
-    #[display("is lagging behind the other JournalNodes")]
-    Lagging,
-    /// The writer has excluded the node, or will exclude it at the next write.
-    #[display("is excluded by the writer until the next segment starts")]
-    Excluded,
-    /// The node has missed nothing during a restart, but is not dependable yet.
-    #[display("has restarted, and is waiting for its peers or the writer")]
-    Resuming,
+pub enum TestFinding {
     /// A test has shown that the writer cannot use the node.
     #[display("has every edit, but the active NameNode did not reach it in a test")]
     NotReachedByWriter,
@@ -107,18 +83,6 @@ pub enum MemberState {
     /// The test has ended before it covered the node.
     #[display("has every edit, but was not tested")]
     NotTested,
-    /// The node does not have the journal.
-    #[display("is not formatted")]
-    NotFormatted,
-    /// The node cannot write, for this reason.
-    #[display("is out of service: {_0}")]
-    OutOfService(String),
-    /// The node has not responded, with this error.
-    #[display("is unreachable: {_0}")]
-    Unreachable(String),
-    /// The node is running, but its state could not be read.
-    #[display("did not report its state: {_0}")]
-    Unknown(String),
 }
 
 /// The result of polling the NameNodes of a nameservice for their HA roles.
@@ -145,9 +109,29 @@ pub struct QuorumState {
 }
 
 impl Member {
+    /// Whether the node is in this state, and no test speaks against relying on the node.
+    pub fn is(&self, state: SyncState) -> bool {
+        self.state == Ok(state) && self.test_finding.is_none()
+    }
+
     /// Whether the node has an open segment and every edit.
     pub fn is_in_sync(&self) -> bool {
-        self.state == MemberState::InSync
+        self.is(SyncState::InSync)
+    }
+
+    /// Whether the node has not responded. After any other error, the node is running, but its
+    /// state is unknown.
+    pub fn is_unreachable(&self) -> bool {
+        self.state.as_ref().is_err_and(|error| {
+            matches!(
+                error.kind,
+                PollErrorKind::Refused
+                    | PollErrorKind::Silent
+                    | PollErrorKind::LateTicket
+                    | PollErrorKind::Disconnected
+                    | PollErrorKind::Unresolved
+            )
+        })
     }
 
     /// Whether the node is in sync and will not exit without polling its peers again.
@@ -158,7 +142,7 @@ impl Member {
 
     /// Whether a roll would bring the node back in sync.
     pub fn needs_roll(&self) -> bool {
-        matches!(self.state, MemberState::Lagging | MemberState::Excluded)
+        self.is(SyncState::Lagging) || self.is(SyncState::Excluded)
     }
 
     /// Whether the node has received a signal to stop.
@@ -181,15 +165,36 @@ impl Member {
 
     /// Whether the node is in sync, or may get there without a roll.
     pub fn has_segment(&self) -> bool {
-        self.is_in_sync() || self.state == MemberState::Resuming
+        self.is_in_sync() || self.is(SyncState::Resuming)
     }
 
     /// Describes the node in one sentence, without a full stop.
     pub fn describe(&self) -> String {
         match self.is_stopping() {
             true => format!("{} is shutting down", self.address),
-            false => format!("{} {}", self.address, self.state),
+            false => self.describe_state(),
         }
+    }
+
+    /// Like [`Self::describe`], but ignores a shutdown.
+    pub fn describe_state(&self) -> String {
+        let predicate = match (&self.test_finding, &self.state) {
+            (Some(finding), _) => finding.to_string(),
+            (_, Err(error)) if self.is_unreachable() => format!("is unreachable: {error}"),
+            (_, Err(error)) => format!("did not report its state: {error}"),
+            (_, Ok(SyncState::Lagging)) => "is lagging behind the other JournalNodes".to_owned(),
+            (_, Ok(SyncState::Excluded)) => {
+                "is excluded by the writer until the next segment starts".to_owned()
+            }
+            (_, Ok(SyncState::Resuming)) => {
+                "is resuming after a restart, and is waiting for its peers or the writer".to_owned()
+            }
+            (_, Ok(SyncState::OutOfService)) => {
+                format!("is out of service: {}", self.reason.as_deref().unwrap_or("see its log"))
+            }
+            (_, Ok(state @ (SyncState::InSync | SyncState::NotFormatted))) => format!("is {state}"),
+        };
+        format!("{} {predicate}", self.address)
     }
 }
 
@@ -255,10 +260,12 @@ impl QuorumState {
 
 /// Returns a poll of nodes in these states, for tests.
 #[cfg(feature = "testing")]
-pub fn quorum(states: impl IntoIterator<Item = MemberState>) -> QuorumState {
+pub fn quorum(states: impl IntoIterator<Item = SyncState>) -> QuorumState {
     let member = |(index, state)| Member {
         address: format!("jn{index}"),
-        state,
+        state: Ok(state),
+        reason: None,
+        test_finding: None,
         shutdown: Some(ShutdownPhase::Serving),
         last_txid: 0,
         segment_first_txid: None,
@@ -276,31 +283,40 @@ pub fn quorum(states: impl IntoIterator<Item = MemberState>) -> QuorumState {
 mod tests {
     use crate::model::{PollError, Standing};
 
-    use super::MemberState::{Excluded, InSync, Lagging, NotFormatted, Unreachable};
+    use super::SyncState::{Excluded, InSync, Lagging, NotFormatted};
     use super::*;
 
     #[test]
-    fn an_idle_node_of_an_earlier_release_is_not_relied_on() {
+    fn an_idle_node_without_a_known_open_segment_is_not_relied_on() {
         let state = |standing, accepts_edits| {
             let state = Ok(SyncState::InSync);
             let standing = Some(standing);
             Member::from(&JournalNodeInfo { state, standing, accepts_edits, ..Default::default() })
                 .state
         };
-        assert_eq!(state(Standing::InSync, None), InSync);
-        assert_eq!(state(Standing::Idle, None), Excluded);
-        assert_eq!(state(Standing::Idle, Some(true)), InSync);
+        assert_eq!(state(Standing::InSync, None), Ok(InSync));
+        assert_eq!(state(Standing::Idle, None), Ok(Excluded));
+        assert_eq!(state(Standing::Idle, Some(true)), Ok(InSync));
     }
 
     #[test]
     fn a_node_that_denies_access_is_not_taken_for_unreachable() {
-        let state = |kind| {
+        let member = |kind| {
             let state = Err(PollError::new(kind, "why"));
-            Member::from(&JournalNodeInfo { state, ..Default::default() }).state
+            Member::from(&JournalNodeInfo { state, ..Default::default() })
         };
-        assert!(matches!(state(PollErrorKind::Denied), MemberState::Unknown(_)));
-        assert!(matches!(state(PollErrorKind::Silent), Unreachable(_)));
-        assert!(matches!(state(PollErrorKind::LateTicket), Unreachable(_)));
+        assert!(!member(PollErrorKind::Denied).is_unreachable());
+        assert!(member(PollErrorKind::Silent).is_unreachable());
+        assert!(member(PollErrorKind::LateTicket).is_unreachable());
+    }
+
+    #[test]
+    fn a_node_with_a_test_finding_counts_for_nothing() {
+        let mut node = quorum([InSync]).members.remove(0);
+        node.test_finding = Some(TestFinding::NotTested);
+        assert!(!node.is_in_sync() && !node.has_journal() && !node.is_unreachable());
+        assert!(!node.is_dependable(&WriterState::None));
+        assert_eq!(node.describe(), "jn0 has every edit, but was not tested");
     }
 
     #[test]
@@ -325,8 +341,8 @@ mod tests {
 
     #[test]
     fn an_operator_can_count_on_excluded_nodes_only_if_certainly_no_namenode_is_active() {
-        let mut state =
-            quorum([InSync, InSync, Excluded, NotFormatted, Unreachable(String::new())]);
+        let mut state = quorum([InSync, InSync, Excluded, NotFormatted, InSync]);
+        state.members[4].state = Err(PollError::new(PollErrorKind::Silent, ""));
         let remaining = |state: &QuorumState, writer| state.remaining_without("jn0", &writer);
         for writer in [
             WriterState::Active(HostPort { host: "nn1".to_owned(), port: 8020 }),

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use super::namenodes::NameNodes;
 use super::probe::QuorumProbe;
-use super::quorum::{Member, MemberState, QuorumState, WriterState};
+use super::quorum::{Member, QuorumState, TestFinding, WriterState};
 use super::write_evidence::WriteEvidence;
 use crate::model::TEST_DISK_METHOD;
 use crate::poll::ClusterAccess;
@@ -152,7 +152,7 @@ impl StopVerdict<'_> {
             let mut quorum = probe.confirm(&self.quorum, Member::is_in_sync).await;
             for node in quorum.members.iter_mut().filter(|node| node.is_in_sync()) {
                 if let Some((_, why)) = failures.iter().find(|(it, _)| *it == node.address) {
-                    node.state = MemberState::DiskTestFailed(why.clone());
+                    node.test_finding = Some(TestFinding::DiskTestFailed(why.clone()));
                 }
             }
             quorum

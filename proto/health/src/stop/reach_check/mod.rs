@@ -23,7 +23,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::quorum::{Member, MemberState, QuorumState};
+use super::quorum::{Member, QuorumState, TestFinding};
+use crate::model::SyncState;
 
 /// A writer that has been silent for this long is idle. A busy writer is never made to read,
 /// because it would have to scan a long segment.
@@ -80,7 +81,7 @@ pub(super) struct ReachTest {
     /// Whether the writer may have cancelled every call to a node that it does reach.
     may_skip_node: bool,
     /// The nodes that have not passed the test, by address.
-    findings: BTreeMap<String, MemberState>,
+    findings: BTreeMap<String, TestFinding>,
 }
 
 impl ReachTest {
@@ -120,11 +121,11 @@ impl ReachTest {
         }
         for node in unreached.into_iter().filter(|_| step == ReachStep::Done) {
             let finding = if !reports_calls(node) || self.may_skip_node {
-                MemberState::Untestable
+                TestFinding::Untestable
             } else if self.reads > 0 {
-                MemberState::NotReachedByWriter
+                TestFinding::NotReachedByWriter
             } else {
-                MemberState::NotTested
+                TestFinding::NotTested
             };
             self.findings.insert(node.address.clone(), finding);
         }
@@ -165,9 +166,7 @@ impl ReachTest {
     pub(super) fn subjects<'q>(&self, quorum: &'q QuorumState) -> impl Iterator<Item = &'q Member> {
         quorum.members.iter().filter(|node| match self.purpose {
             Purpose::Roll => node.is_in_sync(),
-            Purpose::Resume(own) => {
-                node.instance == Some(own) && node.state == MemberState::Resuming
-            }
+            Purpose::Resume(own) => node.instance == Some(own) && node.is(SyncState::Resuming),
         })
     }
 
@@ -218,7 +217,7 @@ impl ReachTest {
 
     /// Records how many nodes delay their responses to a writer that aborts unfinished handshakes.
     pub(super) fn record_delaying_nodes(&mut self, count: usize, quorum: &QuorumState) {
-        let is_running = |node: &&Member| !matches!(node.state, MemberState::Unreachable(_));
+        let is_running = |node: &&Member| !node.is_unreachable();
         let prompt = quorum.members.iter().filter(is_running).count().saturating_sub(count);
         self.may_skip_node = prompt >= quorum.majority();
     }
@@ -232,9 +231,9 @@ impl ReachTest {
     pub(super) fn record_disk_test(&mut self, node: &Member, result: Result<bool, String>) {
         let address = node.address.clone();
         match result {
-            Err(why) => drop(self.findings.insert(address, MemberState::DiskTestFailed(why))),
+            Err(why) => drop(self.findings.insert(address, TestFinding::DiskTestFailed(why))),
             Ok(false) => {
-                self.findings.entry(address).or_insert(MemberState::Untestable);
+                self.findings.entry(address).or_insert(TestFinding::Untestable);
             }
             Ok(true) => {}
         }
@@ -245,8 +244,8 @@ impl ReachTest {
         let counts_untestable = self.is_urgent(&quorum);
         for node in quorum.members.iter_mut().filter(|node| node.is_in_sync()) {
             match self.findings.get(&node.address) {
-                Some(MemberState::Untestable) if counts_untestable => {}
-                Some(finding) => node.state = finding.clone(),
+                Some(TestFinding::Untestable) if counts_untestable => {}
+                Some(finding) => node.test_finding = Some(finding.clone()),
                 None => {}
             }
         }

@@ -1,7 +1,8 @@
 use crate::model::ShutdownPhase;
 
-use super::MemberState::{Excluded, InSync, NotReachedByWriter, Resuming, Untestable};
 use super::ReachStep::{AwaitClosedConnections, AwaitWrite, DelayedRead, Done, Read};
+use super::SyncState::{Excluded, InSync, Resuming};
+use super::TestFinding::{NotReachedByWriter, Untestable};
 use super::*;
 use crate::stop::quorum::quorum;
 
@@ -65,13 +66,13 @@ fn a_busy_writer_never_reads() {
 #[test]
 fn a_node_is_unreached_only_if_the_other_nodes_could_delay_their_responses() {
     let partly = poll([NEW, CLOSED]);
-    for (delaying, state) in [(2, NotReachedByWriter), (1, Untestable)] {
+    for (delaying, finding) in [(2, NotReachedByWriter), (1, Untestable)] {
         let polls = [(0, &poll([CLOSED; 2]), DelayedRead), (0, &partly, DelayedRead)];
         let mut test = follow(Purpose::Roll, &polls);
         test.record_delaying_nodes(delaying, &partly);
         let step = test.advance(Duration::from_secs(3), &partly);
         assert_eq!(step, Done);
-        assert_eq!(test.discount(partly.clone()).members[2].state, state);
+        assert_eq!(test.discount(partly.clone()).members[2].test_finding, Some(finding));
     }
 }
 
@@ -121,7 +122,7 @@ fn a_roll_relies_on_hadoops_idle_node_only_if_the_quorum_is_about_to_be_lost() {
 fn a_restarted_node_makes_the_writer_reconnect_at_once() {
     let [before, after] = [CLOSED, NEW].map(|own| {
         let mut polled = poll([own, JUST_USED]);
-        polled.members[1].state = Resuming;
+        polled.members[1].state = Ok(Resuming);
         polled
     });
     follow(Purpose::Resume(1), &[(0, &before, Read), (0, &before, Read), (0, &after, Done)]);

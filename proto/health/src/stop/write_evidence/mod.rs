@@ -15,7 +15,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::quorum::{Member, MemberState, QuorumState};
+use super::quorum::{Member, QuorumState};
+use crate::model::SyncState;
 
 /// What a series of polls has shown about the writer's connections.
 #[derive(Debug)]
@@ -53,7 +54,7 @@ impl WriteEvidence {
         // Only a majority is certain to have the writer's last transaction.
         let end = known.iter().copied().max().filter(|_| known.len() >= quorum.majority());
         for node in &quorum.members {
-            let is_receiving = matches!(node.state, MemberState::InSync | MemberState::Lagging);
+            let is_receiving = node.is_in_sync() || node.is(SyncState::Lagging);
             let last_txid = if node.has_journal() { Some(node.last_txid) } else { end };
             let evidence = match self.nodes.remove(&node.address) {
                 Some(earlier) if is_receiving => {

@@ -1,8 +1,9 @@
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 
-use super::MemberState::{Excluded, InSync, Lagging, Resuming, Unreachable};
+use super::SyncState::{Excluded, InSync, Lagging, Resuming};
 use super::*;
+use crate::model::{PollError, PollErrorKind};
 use crate::stop::quorum::quorum;
 
 const MAX_IDLE: Duration = Duration::from_secs(11);
@@ -59,8 +60,7 @@ fn one_roll_is_enough_wherever_a_poll_falls() {
         let mut rolled = poll(7, age);
         rolled.members[2].segment_first_txid = Some(7);
         for (state, last_txid) in [(InSync, 5), (Lagging, 5), (Excluded, 2), (Excluded, 6)] {
-            let during =
-                with(poll(6, age), |it| (it.state, it.last_txid) = (state.clone(), last_txid));
+            let during = with(poll(6, age), |it| (it.state, it.last_txid) = (Ok(state), last_txid));
             assert!(is_reached(&[(0, poll(5, age)), (1, during), (2, rolled.clone())]), "{state}");
         }
         assert!(!is_reached(&[(0, rolled.clone()), (1, rolled)]));
@@ -72,8 +72,8 @@ fn a_restart_a_failover_or_a_missed_poll_discards_the_evidence() {
     let changes: [fn(&mut Member); 4] = [
         |node| node.instance = Some(77),
         |node| node.promised_epoch = Some(2),
-        |node| node.state = Resuming,
-        |node| (node.state, node.last_txid) = (Unreachable(String::new()), 0),
+        |node| node.state = Ok(Resuming),
+        |node| (node.state, node.last_txid) = (Err(PollError::new(PollErrorKind::Silent, "")), 0),
     ];
     for change in changes {
         let [first, second, third] = [5, 6, 7].map(|txid| poll(txid, OLD));
@@ -90,7 +90,10 @@ fn a_restart_a_failover_or_a_missed_poll_discards_the_evidence() {
 
 #[test]
 fn old_edits_are_not_new_when_the_nodes_begin_to_respond() {
-    let silent = quorum([(); 3].map(|()| Unreachable(String::new())));
+    let mut silent = quorum([InSync; 3]);
+    for node in &mut silent.members {
+        node.state = Err(PollError::new(PollErrorKind::Silent, ""));
+    }
     assert!(!is_reached(&[(0, silent), (1, poll(5, OLD)), (2, poll(5, OLD))]));
 }
 
@@ -130,7 +133,7 @@ fn a_node_whose_responses_are_lost_is_never_reached() {
                     node.segment_first_txid =
                         if is_roll { Some(node.last_txid) } else { node.segment_first_txid };
                 }
-                cut.state = if cut.last_txid < others[0].last_txid { Lagging } else { InSync };
+                cut.state = Ok(if cut.last_txid < others[0].last_txid { Lagging } else { InSync });
             }
             if random.random_bool(0.7) {
                 polls.push((now, polled.clone()));
