@@ -13,7 +13,6 @@ use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use hadoop_health::model::SNAPSHOT_FAILURE;
 use hadoop_process::prometheus::Exposition;
 use hadoop_process::tools::time::{ago, now_ms};
 use itertools::Itertools;
@@ -176,7 +175,7 @@ impl SnapshotStatus {
     fn failure(&self) -> Option<String> {
         let reasons =
             self.failures.iter().map(|(directory, why)| format!("{directory}: {why}")).join("; ");
-        (!reasons.is_empty()).then(|| format!("{SNAPSHOT_FAILURE} of {reasons}"))
+        (!reasons.is_empty()).then(|| format!("cannot keep snapshots of {reasons}"))
     }
 }
 

@@ -396,13 +396,11 @@ mod tests {
             };
             (active.checkpoint_ms, active.txns_since_checkpoint) = (Some(7_000), Some(12));
             standby.lag_txns = Some(3);
-            let archive = Archive {
-                at_ms: 9_000,
-                error: Some("cannot keep snapshots of /user".into()),
-                ..Archive::default()
-            };
+            let archive = Archive { at_ms: 9_000, ..Archive::default() };
             overview.nameservices[0].journal.archive = Some(archive);
             let mut cluster = ClusterInfo::from(&overview.judge());
+            let failure = "cannot keep snapshots of /user";
+            cluster.nameservices[0].journal.snapshot_failure = Some(failure.into());
             let active = &mut cluster.nameservices[0].namenodes[0];
             active.safe_mode = Ok(Some(SafeMode::from_explanation("It was turned on manually.")));
             active.service_check = Ok(ServiceCheck::Waiting { for_ms: 7000 });

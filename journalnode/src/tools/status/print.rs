@@ -2,8 +2,8 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use hadoop_conf::majority;
 use hadoop_health::model::{
-    Implementation, IndexProgress, JournalInfo, JournalNodeDetails, JournalNodeInfo, JournalQuorum,
-    PollError, PollErrorKind, Standing, SyncState,
+    IndexProgress, JournalInfo, JournalNodeDetails, JournalNodeInfo, JournalQuorum, PollError,
+    PollErrorKind, Standing, SyncState,
 };
 use hadoop_health::overview::JournalNode;
 use hadoop_process::tools::ToolExit;
@@ -246,10 +246,7 @@ fn fault(status: &QuorumStatus, node: &JournalNodeInfo) -> Option<String> {
             "{reason}; without a quorum, do not roll the edit log or leave safe mode"
         ));
     }
-    if node.implementation == Some(Implementation::Rust)
-        && node.accepts_edits.is_some()
-        && !node.failed_parts.are_roll_requests_off
-    {
+    if node.requests_roll() {
         return Some(format!(
             "{reason}; if the node does not rejoin within a few seconds, check its log"
         ));

@@ -41,7 +41,7 @@ pub struct HostFaults {
     /// Whether the controller has found that its NameNode has transactions that the journal lacks.
     /// The controller does not promote that NameNode.
     pub has_diverged: bool,
-    /// The parts of the controller that do not work. Versions before 0.1.6 report none.
+    /// The parts of the controller that do not work.
     pub failed_parts: Vec<PartFailure>,
 }
 
@@ -57,7 +57,7 @@ pub struct StoredNamespace {
     pub image_txid: Option<u64>,
     /// The first transaction of the last segment that the NameNode has written.
     pub seen_txid: Option<u64>,
-    /// The directories `current` for fsimages and edits. Versions before 0.2.0 report none.
+    /// The directories `current` for fsimages and edits.
     pub directories: Vec<Text>,
 }
 

@@ -52,10 +52,6 @@ pub struct JournalInfo {
     pub hours: Option<Hours>,
 }
 
-/// The start of [`Archive::error`] if the edits are archived, but snapshots are failing. Version
-/// 0.1.2 reports and recognizes a snapshot failure only by this text.
-pub const SNAPSHOT_FAILURE: &str = "cannot keep snapshots";
-
 /// The backup of a namespace, as `journalnode archive` reports it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Archive {
@@ -65,7 +61,7 @@ pub struct Archive {
     pub last_txid: Option<u64>,
     /// The backup location.
     pub place: Text,
-    /// The archiver's last error.
+    /// The archiver's last error or, without one, its snapshot failure.
     pub error: Option<Text>,
 }
 
@@ -248,6 +244,14 @@ impl JournalNodeInfo {
     /// Whether the node may continue its segment after a restart, but is not dependable yet.
     pub fn is_resuming(&self) -> bool {
         self.restart.is_some_and(|restart| restart.is_resuming)
+    }
+
+    /// Whether the node is known to request a roll by itself once it is excluded. Only the report
+    /// of a `journalnode` shows that.
+    pub fn requests_roll(&self) -> bool {
+        self.implementation == Some(Implementation::Rust)
+            && self.accepts_edits.is_some()
+            && !self.failed_parts.are_roll_requests_off
     }
 
     /// Whether the node is known to have a segment open.

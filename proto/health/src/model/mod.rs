@@ -42,7 +42,7 @@ pub use journal::standing::Standing;
 pub use journal::sync_state::SyncState;
 pub use journal::{
     Archive, ExpectedTxids, IndexProgress, JournalInfo, JournalNodeDetails, JournalNodeInfo,
-    LogEnd, SNAPSHOT_FAILURE, full_disk, set_aside_foreign_nodes,
+    LogEnd, full_disk, set_aside_foreign_nodes,
 };
 pub use namenode::{
     Condition, ControllerInfo, Fact, Health, Implementation, LateRole, NameNodeFacts, NameNodeInfo,

@@ -443,7 +443,7 @@ pub struct ControllerInfo {
     pub listens: Polled<()>,
     /// The controller's implementation, or the reason why its report is missing.
     pub implementation: Polled<Implementation>,
-    /// The release of `zkfc-rs`. Releases before 0.2.0 do not report it.
+    /// The release of `zkfc-rs`.
     pub version: Option<Text>,
     /// Whether the controller suspends its NameNode in a network partition.
     pub self_fencing: Option<SelfFencing>,
@@ -483,7 +483,7 @@ impl ControllerInfo {
         Some(match (self.implementation.as_ref().ok()?, &self.version) {
             (Implementation::Hadoop, _) => "Hadoop's ZKFC".to_owned(),
             (Implementation::Rust, Some(version)) => format!("zkfc-rs {version}"),
-            (Implementation::Rust, None) => "zkfc-rs before 0.2.0".to_owned(),
+            (Implementation::Rust, None) => "zkfc-rs".to_owned(),
         })
     }
 

@@ -87,7 +87,7 @@ impl NameserviceInfo {
         let journalnodes = nodes
             .clone()
             .map(|node| (format!("JournalNode {}", node.address), &node.failed_parts.own));
-        // A node of an earlier release omits the failed parts from the archiver's report.
+        // An archiver that fails at its start reports no time, and may not have reached every node.
         let newest = nodes.max_by_key(|node| {
             (node.archive.as_ref().map(|archive| archive.at_ms), node.failed_parts.archiver.len())
         });

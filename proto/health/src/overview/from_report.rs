@@ -3,14 +3,8 @@
 use super::model::JournalNode;
 use super::reports::JournalReport;
 use crate::model::{
-    Archive, Implementation, JournalNodeInfo, PollError, PollErrorKind, Polled, SNAPSHOT_FAILURE,
-    SyncState, Text,
+    Implementation, JournalNodeInfo, PollError, PollErrorKind, Polled, SyncState, Text,
 };
-
-/// Recognizes a snapshot failure in an old `backup-report.json`, which has no field for it.
-pub(super) fn snapshot_failure(archive: Option<&Archive>) -> Option<Text> {
-    archive?.error.clone().filter(|error| error.starts_with(SNAPSHOT_FAILURE))
-}
 
 pub(super) fn error(kind: PollErrorKind, message: Option<&Text>) -> PollError {
     PollError { kind, message: message.cloned().unwrap_or_default() }
@@ -26,7 +20,7 @@ impl From<JournalReport> for JournalNodeInfo {
         Self {
             committed_txid,
             hours,
-            snapshot_failure: report.snapshot_failure.or(snapshot_failure(archive.as_ref())),
+            snapshot_failure: report.snapshot_failure,
             archive,
             accepts_edits: restart.map(|restart| restart.accepts_edits),
             restart,

@@ -132,7 +132,7 @@ pub struct NameNode {
     pub controller_error: Option<Text>,
     /// Whether the controller is Hadoop's ZKFC.
     pub controller_java: Option<bool>,
-    /// The release of the controller, if it is `zkfc-rs` 0.2.0 or later.
+    /// The release of the controller, if it is `zkfc-rs`.
     #[serde(default)]
     pub controller_version: Option<Text>,
     /// The latest result of each other controller's fencing test against this NameNode. A test does

@@ -1,6 +1,6 @@
 //! Reads the sample states in `testdata/`, which have the format of `/overview.json`.
 
-use super::from_report::{error, implementation, journalnode, snapshot_failure};
+use super::from_report::{error, implementation, journalnode};
 use super::model::{NameNode, Nameservice, Overview, ZooKeeper, ZooKeeperServer};
 use crate::model::{
     ClusterInfo, ControllerInfo, EnsembleInfo, Health, JournalInfo, NameNodeInfo, NameNodeProgress,
@@ -65,7 +65,7 @@ fn nameservice(ns: &Nameservice) -> NameserviceInfo {
         is_other_journal: false,
         is_written_despite_refusals: false,
         archive: ns.journal.archive.clone(),
-        snapshot_failure: snapshot_failure(ns.journal.archive.as_ref()),
+        snapshot_failure: None,
         hours: ns.hours.clone(),
     };
     NameserviceInfo {

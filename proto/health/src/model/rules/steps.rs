@@ -160,14 +160,9 @@ fn excluded(situation: &Situation<'_>, active: &NameNodeInfo, names: &[String]) 
     }
     // No segment can start in safe mode, which has its own step.
     let nodes = journal.nodes.iter().zip(names).filter(|_| active.known_safe_mode().is_none());
-    // A `journalnode` that reports `accepts_edits` is recent enough to request an edit log roll
-    // automatically.
+    let excluded = nodes.filter(|(node, _)| node.is(SyncState::Excluded));
     let (self_healing, others): (Vec<_>, Vec<_>) =
-        nodes.filter(|(node, _)| node.is(SyncState::Excluded)).partition(|(node, _)| {
-            node.implementation == Some(Implementation::Rust)
-                && node.accepts_edits.is_some()
-                && !node.failed_parts.are_roll_requests_off
-        });
+        excluded.partition(|(node, _)| node.requests_roll());
     let logs = self_healing.into_iter().map(|(node, name)| {
         let text = format!(
             "The active NameNode has excluded {name} from writes. An excluded JournalNode normally \

@@ -5,8 +5,8 @@ use super::super::steps::OLD_BACKUP_MS;
 use super::{failed, healthy, judged};
 use crate::model::PollErrorKind::Silent;
 use crate::model::{
-    Archive, Level, NameNodeProgress, NameNodeState, NameserviceInfo, PartFailure,
-    SNAPSHOT_FAILURE, SafeMode, ServiceCheck, SyncState, Verdict,
+    Archive, Level, NameNodeProgress, NameNodeState, NameserviceInfo, PartFailure, SafeMode,
+    ServiceCheck, SyncState, Verdict,
 };
 
 const ALERTS: &str = include_str!("../../../../../../docs/examples/prometheus/alerts.yaml");
@@ -58,7 +58,7 @@ fn provoke(alert: &str, ns: &mut NameserviceInfo) {
         }
         "HdfsSnapshotsFailing" => {
             ns.journal.archive = Some(Archive { at_ms: now_ms, ..Archive::default() });
-            ns.journal.snapshot_failure = Some(SNAPSHOT_FAILURE.into());
+            ns.journal.snapshot_failure = Some("cannot keep snapshots".into());
         }
         // The alert also covers standbys. The verdict does not, because it is about the next
         // failure.
