@@ -1,6 +1,5 @@
 use hadoop_health::model::{
     AccessResult, Condition, Level, NameNodeState, NameserviceInfo, PartFailure,
-    unchecked_fencing_by,
 };
 
 use super::{Finding, SEE_STATUS};
@@ -22,9 +21,9 @@ pub(super) fn check_verdict(info: &NameserviceInfo, local: Option<&NameNodeId>) 
         Some(Level::Warning) => Some(Finding::doubtful(AREA, &info.name, found, SEE_STATUS)),
         Some(Level::Ok) | None => None,
     };
-    let tested = local.map(|id| unchecked_fencing_by(&id.namenode));
     let skipped = info.unchecked.iter();
-    let skipped = skipped.filter(|check| tested.as_ref().is_none_or(|it| !check.starts_with(it)));
+    let skipped =
+        skipped.filter(|check| local.is_none_or(|id| !check.is_fencing_only_by(&id.namenode)));
     let skipped =
         skipped.map(|check| Finding::unknown(AREA, &info.name, format!("not checked: {check}")));
     found.into_iter().chain(skipped).collect()

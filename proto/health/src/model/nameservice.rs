@@ -13,6 +13,7 @@ use super::namenode::{Health, LateRole, NameNodeInfo, NameNodeState};
 use super::parts::PartFailure;
 use super::poll_error::{PollError, PollErrorKind, Polled};
 use super::short_names::{distinct, host, list};
+use super::skipped_check::SkippedCheck;
 use super::sources::SilentSource;
 use super::tailing::{CHECKPOINT_TIMEOUT_MS, TailingDelay, TailingPolicy};
 use super::text::Text;
@@ -70,9 +71,8 @@ pub struct NameserviceInfo {
     pub down_since_ms: Option<u64>,
     /// The health assessment, which [`ClusterInfo::judge`] fills in.
     pub verdict: Verdict,
-    /// The skipped checks. The first sentence of each names the check, and the rest gives the
-    /// reason. Set by [`ClusterInfo::judge`].
-    pub unchecked: Vec<Text>,
+    /// The skipped checks. Set by [`ClusterInfo::judge`].
+    pub unchecked: Vec<SkippedCheck>,
     /// The hosts on which no server responds. Set by [`ClusterInfo::judge`].
     pub silent_hosts: Vec<String>,
 }
@@ -321,7 +321,7 @@ impl fmt::Display for ClusterInfo {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for nameservice in &self.nameservices {
             write!(f, "{}: {}", nameservice.name, nameservice.verdict)?;
-            let checks = nameservice.unchecked.iter().filter_map(|item| item.split(". ").next());
+            let checks = nameservice.unchecked.iter().map(|check| &*check.subject);
             if let checks @ [_, ..] = &checks.collect::<Vec<_>>()[..] {
                 writeln!(f, "  Not checked (`zkfc-rs doctor` says why): {}.", checks.join(". "))?;
             }

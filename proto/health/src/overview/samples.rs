@@ -14,7 +14,8 @@ impl Overview {
     pub fn judge(mut self) -> Self {
         let cluster = ClusterInfo::from(&self).judge_all();
         for (own, judged) in self.nameservices.iter_mut().zip(cluster.nameservices) {
-            (own.verdict, own.unchecked) = (Some(judged.verdict), judged.unchecked);
+            own.verdict = Some(judged.verdict);
+            own.unchecked = judged.unchecked.into_iter().map(Text::from).collect();
         }
         self
     }

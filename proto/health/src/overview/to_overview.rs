@@ -62,7 +62,7 @@ fn nameservice(ns: &NameserviceInfo) -> Nameservice {
         journal: Journal::from(&ns.journal),
         failovers: ns.failovers.clone(),
         hours: ns.journal.hours.clone(),
-        unchecked: ns.unchecked.clone(),
+        unchecked: ns.unchecked.iter().cloned().map(Text::from).collect(),
     }
 }
 

@@ -25,12 +25,12 @@ mod writes;
 use itertools::Itertools;
 
 use names::{argument, brief, host, list, step};
-pub use unchecked::unchecked_fencing_by;
 
 use super::election::Election;
 use super::journal::quorum::JournalQuorum;
 use super::namenode::{NameNodeInfo, NameNodeState};
 use super::nameservice::{ClusterInfo, NameserviceInfo};
+use super::skipped_check::SkippedCheck;
 use super::text::Text;
 use super::verdict::{Level, Margin, Margins, Step, Verdict};
 
@@ -62,7 +62,7 @@ impl ClusterInfo {
 /// The result of the rules for one nameservice.
 struct Judgement {
     verdict: Verdict,
-    unchecked: Vec<Text>,
+    unchecked: Vec<SkippedCheck>,
     /// An entry for each NameNode.
     obstacles: Vec<Option<Text>>,
 }

@@ -130,11 +130,7 @@ pub(super) fn while_stopped(
     node: &NameNodeInfo,
     command: &str,
 ) -> String {
-    // Without the braces, the second form of the start would run if `command` fails.
-    let grouped = |verb| match situation.daemon(verb, "namenode") {
-        both if both.contains("||") => format!("{{ {both}; }}"),
-        one => one,
-    };
+    let grouped = |verb| situation.grouped_daemon(verb, "namenode");
     let stop = if node.is_stopped() { String::new() } else { grouped("stop") + " && " };
     format!("{stop}{command} && {}", grouped("start"))
 }

@@ -31,8 +31,6 @@ const LOW_BYTES: u64 = 1 << 30;
 /// The latency at which a sync is reported as slow. The writer times out after 20 s.
 const SLOW_MICROS: u64 = 1_000_000;
 
-const RESUME_COMMAND: &str = "zkfc-rs resume";
-
 /// Strips the trailing period from a server's reason, for use inside a sentence.
 pub(super) fn stated_reason(reason: &str) -> &str {
     if reason.is_empty() { "no reason was given" } else { reason.trim_end_matches('.') }
@@ -49,9 +47,8 @@ pub(super) fn repairs(situation: &Situation<'_>, active: &NameNodeInfo) -> Vec<S
     steps.extend(edit_log::checkpoint(situation, active));
     steps.extend(situation.ns.namenodes.iter().filter_map(edit_log::lagging_observer));
     // Resuming before the active NameNode's controller is running again would cause a failover.
-    steps.sort_by_key(|step| {
-        step.command.as_ref().is_some_and(|command| command.starts_with(RESUME_COMMAND))
-    });
+    let resume = resume(situation);
+    steps.sort_by_key(|step| Some(step) == resume.as_ref());
     steps
 }
 
@@ -356,13 +353,16 @@ fn election(situation: &Situation<'_>) -> Vec<Step> {
             situation.ns.namenodes.first().map(|node| host(&node.address)),
         )
     });
-    let pause = election.paused.as_ref().map(|pause| {
-        let by = brief(&pause.by);
-        let at = utc(pause.at_ms);
-        let text = format!("{by} paused automatic failover at {at}. To resume automatic failover:");
-        step(text, format!("{RESUME_COMMAND}{}", situation.option("--nameservice ")), None)
-    });
-    format.into_iter().chain(pause).collect()
+    format.into_iter().chain(resume(situation)).collect()
+}
+
+/// Returns the step that ends a pause of automatic failover.
+fn resume(situation: &Situation<'_>) -> Option<Step> {
+    let pause = situation.election()?.paused.as_ref()?;
+    let by = brief(&pause.by);
+    let at = utc(pause.at_ms);
+    let text = format!("{by} paused automatic failover at {at}. To resume automatic failover:");
+    Some(step(text, format!("zkfc-rs resume{}", situation.option("--nameservice ")), None))
 }
 
 fn zookeeper(situation: &Situation<'_>) -> Vec<Step> {

@@ -21,6 +21,13 @@ impl Situation<'_> {
         }
     }
 
+    /// Like [`Self::daemon`], for a part of a list with `&&`. Without braces, the second form of
+    /// the command would run if an earlier command fails.
+    pub(in crate::model::rules) fn grouped_daemon(&self, verb: &str, daemon: &str) -> String {
+        let command = self.daemon(verb, daemon);
+        if self.is_hadoop_2().is_some() { command } else { format!("{{ {command}; }}") }
+    }
+
     pub(in crate::model::rules) fn restart(&self, daemon: &str) -> String {
         format!("{} && {}", self.daemon("stop", daemon), self.daemon("start", daemon))
     }

@@ -136,7 +136,7 @@ fn each_kind_of_denial_is_listed_once_and_raises_no_alarm() {
     let survives = "Based on the checks that could be run, HDFS can tolerate the loss of one more NameNode. \
          Writes to DataNodes are not tested.";
     assert_eq!(&*verdict.sentence, survives);
-    let subjects: Vec<_> = unchecked.iter().filter_map(|item| item.split(". ").next()).collect();
+    let subjects: Vec<_> = unchecked.iter().map(|check| &*check.subject).collect();
     let expected = [
         "The health of nn1 and nn2",
         "The fencing test results and self-fencing status of nn1 and nn2",
@@ -146,7 +146,10 @@ fn each_kind_of_denial_is_listed_once_and_raises_no_alarm() {
         "The roles of the ZooKeeper servers",
     ];
     assert_eq!(subjects, expected);
-    assert!(unchecked[0].contains("superuser") && unchecked[3].contains("kinit"), "{unchecked:?}");
+    assert!(
+        unchecked[0].reason.contains("superuser") && unchecked[3].reason.contains("kinit"),
+        "{unchecked:?}"
+    );
 }
 
 #[test]
@@ -168,7 +171,9 @@ fn a_healthy_cluster_of_hadoops_daemons_gets_a_verdict_from_a_journalnode_too() 
     }
     let ns = cluster.judge().nameservices.swap_remove(0);
     assert_eq!((ns.verdict.level, ns.unchecked.len()), (Some(Level::Ok), 3), "{ns:?}");
-    assert!(ns.unchecked[1].starts_with("Whether nn2 can fence nn1."));
+    assert_eq!(&*ns.unchecked[1].subject, "Whether nn2 can fence nn1");
+    let is_fencing_by = |id| ns.unchecked.iter().map(move |check| check.is_fencing_only_by(id));
+    assert!(is_fencing_by("nn2").eq([false, true, false]) && !is_fencing_by("nn1").any(|it| it));
 }
 
 #[test]
