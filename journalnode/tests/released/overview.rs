@@ -1,6 +1,8 @@
 //! A JournalNode relays a controller's overview only if it can parse the overview.
 
-use serde_json::Value;
+use hadoop_health::model::{JournalNodeInfo, Standing, SyncState};
+use hadoop_health::overview::JournalReport;
+use serde_json::{Value, json};
 use test_support::fixtures::json_fixture;
 use test_support::scripted_server::{ZKFC_PROTOCOL, json_reply, serve};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -37,4 +39,16 @@ async fn relays_the_overview_of_a_controller() {
         assert_eq!(serde_json::from_str::<Value>(body).unwrap(), overview, "{name}");
         node.stop().await;
     }
+}
+
+#[test]
+fn reads_the_state_in_the_report_of_a_journalnode() {
+    let sent = json_fixture("rpc/journal-report.json");
+    let report: JournalReport = serde_json::from_value(sent.clone()).unwrap();
+    for key in ["state", "standing"] {
+        assert_eq!(json!(report.node)[key], sent["node"][key]);
+    }
+    let node = JournalNodeInfo::from(report);
+    assert_eq!((node.state, node.standing), (Ok(SyncState::InSync), Some(Standing::InSync)));
+    assert!(node.snapshot_failure.is_some());
 }

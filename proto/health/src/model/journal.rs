@@ -291,7 +291,7 @@ impl JournalNodeInfo {
             {
                 (
                     SyncState::Resuming,
-                    "this node has restarted, and is waiting for its peers or the writer".into(),
+                    "this node is resuming, and is waiting for its peers or the writer".into(),
                 )
             }
             _ if is_excluded => (SyncState::Excluded, "the writer has excluded this node".into()),
@@ -532,6 +532,7 @@ impl LogEnd {
 /// The transactions that every JournalNode of a journal should have, as of one poll.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ExpectedTxids {
+    /// The highest transaction that any node reports as committed, or else `held_by_majority`.
     committed: Option<u64>,
     held_by_majority: Option<u64>,
 }
@@ -542,12 +543,6 @@ impl ExpectedTxids {
         let held_by_majority = majority_txid(nodes);
         let reported = nodes.iter().filter_map(|node| node.committed_txid).max();
         Self { committed: reported.or(held_by_majority), held_by_majority }
-    }
-
-    /// Returns the highest transaction that any node reports as committed. If no node reports one,
-    /// returns the highest transaction that is stored on a majority.
-    pub fn reported(self) -> Option<u64> {
-        self.committed
     }
 
     /// Returns the transaction ID that every node should have reached. A node with a lower ID must

@@ -76,7 +76,7 @@ mod tests {
 
     fn committed(reports: &[JournalReport]) -> Option<u64> {
         let nodes: Vec<_> = reports.iter().cloned().map(JournalNodeInfo::from).collect();
-        ExpectedTxids::of(&nodes).reported()
+        ExpectedTxids::of(&nodes).committed(&nodes)
     }
 
     fn compare(reports: Vec<JournalReport>) -> (Journal, Option<Hours>) {

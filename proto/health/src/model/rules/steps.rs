@@ -218,8 +218,8 @@ fn journalnode(situation: &Situation<'_>, node: &JournalNodeInfo, name: &str) ->
         _ if node.has_foreign_namespace => None,
         Ok(SyncState::Resuming) => Some(step(
             format!(
-                "{name} has restarted, and continues its segment once the other JournalNodes \
-                 respond. Check again in 10 seconds:"
+                "{name} is resuming after a restart, and continues its segment once the other \
+                 JournalNodes respond. Check again in 10 seconds:"
             ),
             "journalnode status",
             None,
