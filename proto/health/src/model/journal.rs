@@ -3,6 +3,8 @@
 pub(super) mod methods;
 pub(super) mod quorum;
 pub(super) mod restart;
+pub(super) mod standing;
+pub(super) mod sync_state;
 
 use std::ops::RangeInclusive;
 
@@ -10,6 +12,8 @@ use hadoop_conf::majority;
 use serde::{Deserialize, Serialize};
 
 use self::restart::RestartReport;
+use self::standing::Standing;
+use self::sync_state::SyncState;
 use super::hours::Hours;
 use super::namenode::Implementation;
 use super::parts::JournalPartFailures;
@@ -48,10 +52,6 @@ pub struct JournalInfo {
     pub hours: Option<Hours>,
 }
 
-/// The start of [`Archive::error`] if the edits are archived, but snapshots are failing. Version
-/// 0.1.2 reports and recognizes a snapshot failure only by this text.
-pub const SNAPSHOT_FAILURE: &str = "cannot keep snapshots";
-
 /// The backup of a namespace, as `journalnode archive` reports it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Archive {
@@ -61,7 +61,7 @@ pub struct Archive {
     pub last_txid: Option<u64>,
     /// The backup location.
     pub place: Text,
-    /// The archiver's last error.
+    /// The archiver's last error or, without one, its snapshot failure.
     pub error: Option<Text>,
 }
 
@@ -70,11 +70,12 @@ pub struct Archive {
 pub struct JournalNodeInfo {
     /// `host:port` of the RPC server.
     pub address: Text,
-    /// The node's state. The lagging and excluded states are set only by [`JournalInfo::compare`].
+    /// The verdict on the node, or the reason why the node has not reported. Only
+    /// [`JournalInfo::compare`] finds that a node is lagging, excluded or resuming.
     pub state: Polled<SyncState>,
     /// The reason why the state is not [`SyncState::InSync`].
     pub reason: Option<Text>,
-    /// The status of the writer, as reported by the node itself.
+    /// What the node itself observes of its writer.
     pub standing: Option<Standing>,
     /// Whether the node has a segment open and would accept the next batch.
     pub accepts_edits: Option<bool>,
@@ -127,52 +128,6 @@ pub struct JournalNodeInfo {
     pub failed_parts: JournalPartFailures,
     /// The values that only `journalnode status` shows.
     pub details: Option<JournalNodeDetails>,
-}
-
-/// The state of a responsive JournalNode.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SyncState {
-    /// The node has every committed transaction, and nothing indicates that the writer has excluded
-    /// it.
-    InSync,
-    /// The node lacks committed transactions, but the writer may still be sending to it.
-    Lagging,
-    /// The writer has excluded the node, and sends it no edits until the next segment starts.
-    Excluded,
-    /// The node has missed nothing during a restart, but its peers have not confirmed that yet, or
-    /// the writer's next call may still go to the previous process and fail.
-    Resuming,
-    /// The node's disk has failed or is full, or its journal belongs to another namespace.
-    OutOfService,
-    /// The node does not have the journal.
-    NotFormatted,
-}
-
-/// The status of the writer, as reported by a JournalNode. The variant names appear in the JSON
-/// output and in the metrics.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, derive_more::Display)]
-pub enum Standing {
-    /// The node has an in-progress segment, and has recently received a request from its writer.
-    #[display("in-step")]
-    InSync,
-    /// The node has no writer: there has never been one, the last writer finalized its segment
-    /// without starting another, or no writer has sent a request for a long time.
-    #[display("idle")]
-    Idle,
-    /// No segment has been started since the node started or since the epoch changed.
-    #[display("awaiting-writer")]
-    AwaitingWriter,
-    /// The node has evidence that the writer has excluded it.
-    #[display("out-of-step")]
-    Excluded,
-}
-
-impl Standing {
-    /// Parses the name that is used in reports and JMX beans.
-    pub(crate) fn from_name(name: &str) -> Option<Self> {
-        let all = [Self::InSync, Self::Idle, Self::AwaitingWriter, Self::Excluded];
-        all.into_iter().find(|standing| standing.to_string() == name)
-    }
 }
 
 /// Details from a JournalNode's manifest and JMX beans. Hadoop's JournalNode does not provide most
@@ -291,6 +246,14 @@ impl JournalNodeInfo {
         self.restart.is_some_and(|restart| restart.is_resuming)
     }
 
+    /// Whether the node is known to request a roll by itself once it is excluded. Only the report
+    /// of a `journalnode` shows that.
+    pub fn requests_roll(&self) -> bool {
+        self.implementation == Some(Implementation::Rust)
+            && self.accepts_edits.is_some()
+            && !self.failed_parts.are_roll_requests_off
+    }
+
     /// Whether the node is known to have a segment open.
     pub fn has_open_segment(&self) -> bool {
         let accepts_edits = self.accepts_edits.unwrap_or(self.standing == Some(Standing::InSync));
@@ -328,7 +291,7 @@ impl JournalNodeInfo {
             {
                 (
                     SyncState::Resuming,
-                    "this node has restarted, and is waiting for its peers or the writer".into(),
+                    "this node is resuming, and is waiting for its peers or the writer".into(),
                 )
             }
             _ if is_excluded => (SyncState::Excluded, "the writer has excluded this node".into()),
@@ -569,6 +532,7 @@ impl LogEnd {
 /// The transactions that every JournalNode of a journal should have, as of one poll.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ExpectedTxids {
+    /// The highest transaction that any node reports as committed, or else `held_by_majority`.
     committed: Option<u64>,
     held_by_majority: Option<u64>,
 }
@@ -579,12 +543,6 @@ impl ExpectedTxids {
         let held_by_majority = majority_txid(nodes);
         let reported = nodes.iter().filter_map(|node| node.committed_txid).max();
         Self { committed: reported.or(held_by_majority), held_by_majority }
-    }
-
-    /// Returns the highest transaction that any node reports as committed. If no node reports one,
-    /// returns the highest transaction that is stored on a majority.
-    pub fn reported(self) -> Option<u64> {
-        self.committed
     }
 
     /// Returns the transaction ID that every node should have reached. A node with a lower ID must

@@ -20,6 +20,7 @@ mod poll_error;
 mod reports;
 mod rules;
 mod short_names;
+mod skipped_check;
 mod sources;
 mod suspension;
 mod tailing;
@@ -38,9 +39,11 @@ pub use journal::methods::{
 };
 pub use journal::quorum::JournalQuorum;
 pub use journal::restart::{RestartReport, ShutdownPhase};
+pub use journal::standing::Standing;
+pub use journal::sync_state::SyncState;
 pub use journal::{
     Archive, ExpectedTxids, IndexProgress, JournalInfo, JournalNodeDetails, JournalNodeInfo,
-    LogEnd, SNAPSHOT_FAILURE, Standing, SyncState, full_disk, set_aside_foreign_nodes,
+    LogEnd, full_disk, set_aside_foreign_nodes,
 };
 pub use namenode::{
     Condition, ControllerInfo, Fact, Health, Implementation, LateRole, NameNodeFacts, NameNodeInfo,
@@ -52,7 +55,7 @@ pub use parts::{FailedParts, JournalPartFailures, PartFailure};
 pub(crate) use poll_error::is_restricted;
 pub use poll_error::{PollError, PollErrorKind, Polled};
 pub use reports::{ArchiveReport, ArchiverStartReport, ArchiverStatus, ControllerReport};
-pub use rules::unchecked_fencing_by;
+pub use skipped_check::SkippedCheck;
 pub use sources::{SilentSource, Sources, record_poll};
 pub use suspension::Suspension;
 pub use tailing::{FinalizedSegment, MIN_TOLERANCE_MS, TailingDelay, TailingPolicy};

@@ -6,12 +6,14 @@ use std::ops::RangeInclusive;
 
 use super::election::{Election, Failover, OngoingFailover};
 use super::host::AccessResult;
+use super::journal::JournalInfo;
 use super::journal::quorum::JournalQuorum;
-use super::journal::{JournalInfo, SyncState};
+use super::journal::sync_state::SyncState;
 use super::namenode::{Health, LateRole, NameNodeInfo, NameNodeState};
 use super::parts::PartFailure;
 use super::poll_error::{PollError, PollErrorKind, Polled};
 use super::short_names::{distinct, host, list};
+use super::skipped_check::SkippedCheck;
 use super::sources::SilentSource;
 use super::tailing::{CHECKPOINT_TIMEOUT_MS, TailingDelay, TailingPolicy};
 use super::text::Text;
@@ -69,9 +71,8 @@ pub struct NameserviceInfo {
     pub down_since_ms: Option<u64>,
     /// The health assessment, which [`ClusterInfo::judge`] fills in.
     pub verdict: Verdict,
-    /// The skipped checks. The first sentence of each names the check, and the rest gives the
-    /// reason. Set by [`ClusterInfo::judge`].
-    pub unchecked: Vec<Text>,
+    /// The skipped checks. Set by [`ClusterInfo::judge`].
+    pub unchecked: Vec<SkippedCheck>,
     /// The hosts on which no server responds. Set by [`ClusterInfo::judge`].
     pub silent_hosts: Vec<String>,
 }
@@ -86,7 +87,7 @@ impl NameserviceInfo {
         let journalnodes = nodes
             .clone()
             .map(|node| (format!("JournalNode {}", node.address), &node.failed_parts.own));
-        // A node of an earlier release omits the failed parts from the archiver's report.
+        // An archiver that fails at its start reports no time, and may not have reached every node.
         let newest = nodes.max_by_key(|node| {
             (node.archive.as_ref().map(|archive| archive.at_ms), node.failed_parts.archiver.len())
         });
@@ -320,7 +321,7 @@ impl fmt::Display for ClusterInfo {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for nameservice in &self.nameservices {
             write!(f, "{}: {}", nameservice.name, nameservice.verdict)?;
-            let checks = nameservice.unchecked.iter().filter_map(|item| item.split(". ").next());
+            let checks = nameservice.unchecked.iter().map(|check| &*check.subject);
             if let checks @ [_, ..] = &checks.collect::<Vec<_>>()[..] {
                 writeln!(f, "  Not checked (`zkfc-rs doctor` says why): {}.", checks.join(". "))?;
             }

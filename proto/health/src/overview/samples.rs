@@ -1,6 +1,6 @@
 //! Reads the sample states in `testdata/`, which have the format of `/overview.json`.
 
-use super::from_report::{error, implementation, journalnode, snapshot_failure};
+use super::from_report::{error, implementation, journalnode};
 use super::model::{NameNode, Nameservice, Overview, ZooKeeper, ZooKeeperServer};
 use crate::model::{
     ClusterInfo, ControllerInfo, EnsembleInfo, Health, JournalInfo, NameNodeInfo, NameNodeProgress,
@@ -14,7 +14,8 @@ impl Overview {
     pub fn judge(mut self) -> Self {
         let cluster = ClusterInfo::from(&self).judge_all();
         for (own, judged) in self.nameservices.iter_mut().zip(cluster.nameservices) {
-            (own.verdict, own.unchecked) = (Some(judged.verdict), judged.unchecked);
+            own.verdict = Some(judged.verdict);
+            own.unchecked = judged.unchecked.into_iter().map(Text::from).collect();
         }
         self
     }
@@ -65,7 +66,7 @@ fn nameservice(ns: &Nameservice) -> NameserviceInfo {
         is_other_journal: false,
         is_written_despite_refusals: false,
         archive: ns.journal.archive.clone(),
-        snapshot_failure: snapshot_failure(ns.journal.archive.as_ref()),
+        snapshot_failure: None,
         hours: ns.hours.clone(),
     };
     NameserviceInfo {

@@ -13,8 +13,9 @@ use hadoop_process::tools::time::{span, utc};
 use super::names::{advice, argument, brief, distinct, host, list, step};
 use super::{Situation, edit_log, following, namespace, takeover};
 use crate::model::election::FencingTest;
+use crate::model::journal::JournalNodeInfo;
 use crate::model::journal::quorum::JournalQuorum;
-use crate::model::journal::{JournalNodeInfo, SyncState};
+use crate::model::journal::sync_state::SyncState;
 use crate::model::namenode::{
     Condition, Health, Implementation, NameNodeInfo, NameNodeState, Readiness, SafeMode,
     SafeModeCause,
@@ -29,8 +30,6 @@ const LOW_BYTES: u64 = 1 << 30;
 
 /// The latency at which a sync is reported as slow. The writer times out after 20 s.
 const SLOW_MICROS: u64 = 1_000_000;
-
-const RESUME_COMMAND: &str = "zkfc-rs resume";
 
 /// Strips the trailing period from a server's reason, for use inside a sentence.
 pub(super) fn stated_reason(reason: &str) -> &str {
@@ -48,9 +47,8 @@ pub(super) fn repairs(situation: &Situation<'_>, active: &NameNodeInfo) -> Vec<S
     steps.extend(edit_log::checkpoint(situation, active));
     steps.extend(situation.ns.namenodes.iter().filter_map(edit_log::lagging_observer));
     // Resuming before the active NameNode's controller is running again would cause a failover.
-    steps.sort_by_key(|step| {
-        step.command.as_ref().is_some_and(|command| command.starts_with(RESUME_COMMAND))
-    });
+    let resume = resume(situation);
+    steps.sort_by_key(|step| Some(step) == resume.as_ref());
     steps
 }
 
@@ -159,17 +157,12 @@ fn excluded(situation: &Situation<'_>, active: &NameNodeInfo, names: &[String]) 
     }
     // No segment can start in safe mode, which has its own step.
     let nodes = journal.nodes.iter().zip(names).filter(|_| active.known_safe_mode().is_none());
-    // A `journalnode` that reports `accepts_edits` is recent enough to request an edit log roll
-    // automatically.
+    let excluded = nodes.filter(|(node, _)| node.is(SyncState::Excluded));
     let (self_healing, others): (Vec<_>, Vec<_>) =
-        nodes.filter(|(node, _)| node.is(SyncState::Excluded)).partition(|(node, _)| {
-            node.implementation == Some(Implementation::Rust)
-                && node.accepts_edits.is_some()
-                && !node.failed_parts.are_roll_requests_off
-        });
+        excluded.partition(|(node, _)| node.requests_roll());
     let logs = self_healing.into_iter().map(|(node, name)| {
         let text = format!(
-            "The active NameNode has stopped writing to {name}. An excluded JournalNode normally \
+            "The active NameNode has excluded {name} from writes. An excluded JournalNode normally \
              rejoins within seconds. If {name} does not, check its log for the reason:"
         );
         step(text, "journalctl -t journalnode", Some(host(&node.address)))
@@ -225,8 +218,8 @@ fn journalnode(situation: &Situation<'_>, node: &JournalNodeInfo, name: &str) ->
         _ if node.has_foreign_namespace => None,
         Ok(SyncState::Resuming) => Some(step(
             format!(
-                "{name} has restarted, and continues its segment once the other JournalNodes \
-                 respond. Check again in 10 seconds:"
+                "{name} is resuming after a restart, and continues its segment once the other \
+                 JournalNodes respond. Check again in 10 seconds:"
             ),
             "journalnode status",
             None,
@@ -360,13 +353,16 @@ fn election(situation: &Situation<'_>) -> Vec<Step> {
             situation.ns.namenodes.first().map(|node| host(&node.address)),
         )
     });
-    let pause = election.paused.as_ref().map(|pause| {
-        let by = brief(&pause.by);
-        let at = utc(pause.at_ms);
-        let text = format!("{by} paused automatic failover at {at}. To resume automatic failover:");
-        step(text, format!("{RESUME_COMMAND}{}", situation.option("--nameservice ")), None)
-    });
-    format.into_iter().chain(pause).collect()
+    format.into_iter().chain(resume(situation)).collect()
+}
+
+/// Returns the step that ends a pause of automatic failover.
+fn resume(situation: &Situation<'_>) -> Option<Step> {
+    let pause = situation.election()?.paused.as_ref()?;
+    let by = brief(&pause.by);
+    let at = utc(pause.at_ms);
+    let text = format!("{by} paused automatic failover at {at}. To resume automatic failover:");
+    Some(step(text, format!("zkfc-rs resume{}", situation.option("--nameservice ")), None))
 }
 
 fn zookeeper(situation: &Situation<'_>) -> Vec<Step> {
