@@ -7,8 +7,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use hadoop_process::tools::time::{now_ms, utc_with_ms};
+use hadoop_proto::qjournal::{RequestInfoProto, StartLogSegmentRequestProto};
 use journalnode_log::editlog::encode_op;
-use journalnode_log::types::TxId;
+use journalnode_log::types::{LayoutVersion, TxId};
 
 use super::site::Site;
 use super::{assert_ended, finalize, format, restored_ops, write, written};
@@ -94,6 +95,33 @@ fn interrupted() -> (Site, [PathBuf; 3]) {
     let directories = name_directories(&site, 4);
     site.interrupt_restore(in_place(&site, &directories, &["--yes"]));
     (site, directories)
+}
+
+#[test]
+fn a_repeated_restore_discards_the_segments_that_its_first_attempt_left() {
+    const EPOCH: u64 = 1_000_000;
+    let (mut site, directories) = interrupted();
+    let path = directories[0].join("restore-pending.json");
+    let mut record: serde_json::Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
+    record["baseline"]["may_have_formatted"] = true.into();
+    fs::write(path, record.to_string()).unwrap();
+    // The first attempt has reached two nodes, and has left an in-progress segment on one of them.
+    site.quorum.send(&[0, 1], "format", &requests::format("j", true));
+    site.quorum.send(&[0, 1], "newEpoch", &requests::new_epoch("j", EPOCH));
+    site.quorum.send_as_writer(&[0], "startLogSegment", |info| StartLogSegmentRequestProto {
+        req_info: RequestInfoProto { epoch: EPOCH, ..info },
+        txid: 1,
+        layout_version: Some(LayoutVersion::CURRENT.0),
+    });
+    let restore = in_place(&site, &directories, &["--yes"]);
+    assert_ended(&run_to_the_end(restore), 0, "The namespace has been restored");
+    let restored = segments(&directories[0].join("current"));
+    for config in &site.quorum.configs {
+        let current = config.edits().join("j/current");
+        assert_eq!(segments(&current), restored);
+        let promised = fs::read_to_string(current.join("last-promised-epoch")).unwrap();
+        assert_eq!(promised.trim(), EPOCH.to_string());
+    }
 }
 
 #[test]

@@ -5,3 +5,4 @@ pub(crate) mod local_namenode;
 pub(crate) mod pending;
 pub(crate) mod shared_journal;
 pub(crate) mod site;
+mod upload;

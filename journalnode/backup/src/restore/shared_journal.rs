@@ -1,27 +1,23 @@
 //! Replaces the journal on all JournalNodes with the edits of a restored directory.
 
-use std::fs::{self, File};
-use std::io::Read;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow, bail, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use futures_util::future::{join_all, try_join_all};
 use hadoop_conf::Configuration;
 use hadoop_health::journal_client::JournalNodeClient;
 use hadoop_health::reason;
 use hadoop_ipc::client::{ClientError, Target};
 use itertools::Itertools;
-use journalnode_client::quorum::{NamespaceInfo, QuorumAdmin, QuorumOptions, QuorumWriter};
-use journalnode_log::editlog::{HEADER_BYTES, Header, OpDecoder, read_header};
-use journalnode_log::storage::layout;
-use journalnode_log::types::{Epoch, JournalId, LayoutVersion, TxId};
+use journalnode_client::quorum::{NamespaceInfo, QuorumOptions};
+use journalnode_log::types::JournalId;
 use serde::{Deserialize, Serialize};
 
+use super::upload::{LocalSegment, Upload, local_segments};
 use crate::archive::{Cluster, Generation, Namespace};
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(60);
-const BATCH_BYTES: usize = 1 << 20;
 
 /// The journal of a nameservice.
 pub(crate) struct SharedJournal {
@@ -44,15 +40,6 @@ pub(crate) enum UploadProgress {
     Started { total_bytes: u64 },
     Advanced { done_bytes: u64 },
     Finished,
-}
-
-/// An edits file to upload.
-struct LocalSegment {
-    path: PathBuf,
-    first: TxId,
-    last: TxId,
-    bytes: u64,
-    layout_version: LayoutVersion,
 }
 
 impl SharedJournal {
@@ -116,44 +103,32 @@ impl SharedJournal {
         &self,
         directory: &Path,
         namespace: &Namespace,
-        mut generation: Option<Generation>,
+        generation: Option<Generation>,
         mut on_progress: impl FnMut(UploadProgress),
     ) -> Result<()> {
         let segments = local_segments(directory)?;
-        let targets: Vec<Target> = self.nodes.iter().map(|node| node.target().clone()).collect();
-        let mut info = NamespaceInfo {
-            storage: namespace.storage_info(),
-            block_pool_id: namespace.block_pool_id.clone(),
-            software_version: namespace.software_version.clone(),
+        let upload = Upload {
+            journal: &self.id,
+            targets: self.nodes.iter().map(|node| node.target().clone()).collect(),
+            namespace: NamespaceInfo {
+                storage: namespace.storage_info(),
+                block_pool_id: namespace.block_pool_id.clone(),
+                software_version: namespace.software_version.clone(),
+            },
+            options: &self.options,
         };
-        let admin = QuorumAdmin::new(&self.id, &targets, &info, self.options.clone());
-        admin.format_all(true).await.context(
+        upload.format().await.context(
             "cannot format the journal. JournalNodes running Hadoop 3.0 to 3.2 reject this \
              request; stop them, move the journal directory aside, and start them again",
         )?;
         let total_bytes = segments.iter().map(|segment| segment.bytes).sum();
         on_progress(UploadProgress::Started { total_bytes });
         let mut done_bytes = 0;
-        let mut promised = Epoch(0);
-        // A writer uses a single layout version, so segments from before and after an upgrade need
-        // separate writers.
-        for run in segments.chunk_by(|one, next| one.layout_version == next.layout_version) {
-            info.storage.layout_version = run[0].layout_version;
-            let jump = generation.map(|own| (promised, Epoch(own.first_epoch().cast_signed())));
-            let mut writer =
-                QuorumWriter::open_with_jump(&self.id, &targets, &info, self.options.clone(), jump)
-                    .await?;
-            (promised, generation) = (writer.epoch(), generation.map(Generation::next));
-            ensure!(
-                jump.is_none_or(|(_, own)| own == promised),
-                "a NameNode has become active during the restore"
-            );
-            for segment in run {
-                upload(&mut writer, segment).await?;
-                done_bytes += segment.bytes;
-                on_progress(UploadProgress::Advanced { done_bytes });
-            }
-        }
+        let on_uploaded = |segment: &LocalSegment| {
+            done_bytes += segment.bytes;
+            on_progress(UploadProgress::Advanced { done_bytes });
+        };
+        upload.write(&segments, generation, on_uploaded).await?;
         on_progress(UploadProgress::Finished);
         try_join_all(self.nodes.iter().map(|node| ensure_has(node, &segments))).await.map(drop)
     }
@@ -175,47 +150,6 @@ async fn state(node: &JournalNodeClient) -> Result<NodeState, ClientError> {
 
 fn failure(node: &JournalNodeClient, error: &ClientError) -> anyhow::Error {
     anyhow!("JournalNode {}: {}", node.target(), reason(error))
-}
-
-fn local_segments(directory: &Path) -> Result<Vec<LocalSegment>> {
-    let mut segments = Vec::new();
-    for entry in fs::read_dir(directory)? {
-        let entry = entry?;
-        let Some(file) = layout::segment(&entry.file_name().to_string_lossy()) else { continue };
-        let (path, (first, last), mut header) = (entry.path(), file.bounds(), [0; HEADER_BYTES]);
-        File::open(&path)?.read_exact(&mut header)?;
-        let Header::Intact { layout_version, .. } = read_header(&header) else {
-            bail!("{} is damaged", path.display());
-        };
-        let bytes = entry.metadata()?.len();
-        segments.push(LocalSegment { path, first, last, bytes, layout_version });
-    }
-    segments.sort_by_key(|segment| segment.first);
-    Ok(segments)
-}
-
-/// Uploads a segment. Waits for every node after each batch, so that the writer never excludes a
-/// slow node.
-async fn upload(writer: &mut QuorumWriter, segment: &LocalSegment) -> Result<()> {
-    let (mut file, mut decoder) = (File::open(&segment.path)?, OpDecoder::default());
-    let (mut buffer, mut next) = (vec![0; BATCH_BYTES], segment.first);
-    writer.start_segment(segment.first).await?;
-    while let read @ 1.. = file.read(&mut buffer)? {
-        decoder.feed(&buffer[..read]);
-        let (mut batch, mut count) = (Vec::new(), 0_u32);
-        while let Some(op) = decoder.next_op()? {
-            batch.extend(op.bytes);
-            count += 1;
-        }
-        if count > 0 {
-            writer.write(next, count, batch.into()).await?;
-            writer.settle(CALL_TIMEOUT).await;
-            next = TxId(next.0 + i64::from(count));
-        }
-    }
-    writer.finalize(segment.first, segment.last).await?;
-    writer.settle(CALL_TIMEOUT).await;
-    Ok(())
 }
 
 async fn ensure_has(node: &JournalNodeClient, segments: &[LocalSegment]) -> Result<()> {

@@ -19,8 +19,11 @@ pub mod simulated;
 mod writer;
 
 pub use admin::QuorumAdmin;
-pub use engine::{NodeFailure, NodeVote, Phase, QuorumError, QuorumLost, Vote, WriterStatus};
-pub use node_client::{NamespaceInfo, NodeManifest};
+pub use engine::{
+    Answer, Batch, Call, NodeFailure, NodeIndex, NodeVote, Outgoing, Phase, QuorumError,
+    QuorumLost, Vote, WriterStatus,
+};
+pub use node_client::{NamespaceInfo, NodeClient, NodeManifest, call_nodes, names};
 pub use options::{QuorumOptions, Timeouts};
 #[cfg(feature = "testing")]
 pub use reader::{CommittedEdits, QuorumReader, ReadError, SegmentReadError};

@@ -18,7 +18,7 @@ use super::engine::{NodeFailure, NodeIndex, Operation, QuorumError, QuorumLost, 
 use crate::fetch::segment_url::http_base;
 
 /// A client for the journal on one node of the quorum.
-pub(super) struct NodeClient {
+pub struct NodeClient {
     name: String,
     client: Client,
     journal: JournalId,
@@ -60,10 +60,9 @@ impl NamespaceInfo {
     }
 }
 
-#[cfg_attr(not(feature = "testing"), expect(dead_code, reason = "only the reader lists edits"))]
 impl NodeClient {
     /// Creates one client per node, in order.
-    pub(super) fn all(
+    pub fn all(
         nodes: &[Target],
         journal: &JournalId,
         namespace: &NamespaceInfo,
@@ -82,11 +81,12 @@ impl NodeClient {
     }
 
     /// Returns the node's `host:port`.
-    pub(super) fn name(&self) -> &str {
+    pub fn name(&self) -> &str {
         &self.name
     }
 
-    pub(super) async fn manifest(
+    /// Calls `getEditLogManifest`.
+    pub async fn manifest(
         &self,
         since: TxId,
         in_progress_ok: bool,
@@ -107,7 +107,8 @@ impl NodeClient {
         })
     }
 
-    pub(super) async fn journaled_edits(
+    /// Calls `getJournaledEdits`.
+    pub async fn journaled_edits(
         &self,
         since: TxId,
     ) -> Result<GetJournaledEditsResponseProto, NodeFailure> {
@@ -161,7 +162,7 @@ fn failure(error: ClientError) -> NodeFailure {
 /// Calls all nodes in parallel, until `tally` is decided or the timeout expires. Calls that are
 /// still running are then abandoned, so this function is suitable only for reads and for operations
 /// that must succeed on all nodes.
-pub(super) async fn call_nodes<T, F>(
+pub async fn call_nodes<T, F>(
     nodes: &[Arc<NodeClient>],
     operation: Operation,
     mut tally: Tally<T>,
@@ -190,6 +191,7 @@ where
     }
 }
 
-pub(super) fn names(nodes: &[Arc<NodeClient>]) -> Vec<String> {
+/// Returns the `host:port` of each node.
+pub fn names(nodes: &[Arc<NodeClient>]) -> Vec<String> {
     nodes.iter().map(|node| node.name().to_owned()).collect()
 }

@@ -33,7 +33,7 @@ impl SharedConnections {
 
     /// Like [`QuorumWriter::open`], on these connections.
     pub async fn open_writer(&self) -> Result<QuorumWriter, QuorumError> {
-        QuorumWriter::open_with_clients(&self.journal, &self.clients, &self.options, None).await
+        QuorumWriter::open_with_clients(&self.journal, &self.clients, &self.options).await
     }
 
     /// Calls `getEditLogManifest` on one node; `None` if the call fails.

@@ -42,32 +42,19 @@ impl QuorumWriter {
         namespace: &NamespaceInfo,
         options: QuorumOptions,
     ) -> Result<Self, QuorumError> {
-        Self::open_with_jump(journal, nodes, namespace, options, None).await
-    }
-
-    /// Like [`open`](Self::open). See `Writer::epoch_jump` for the meaning of `jump`.
-    pub async fn open_with_jump(
-        journal: &JournalId,
-        nodes: &[Target],
-        namespace: &NamespaceInfo,
-        options: QuorumOptions,
-        jump: Option<(Epoch, Epoch)>,
-    ) -> Result<Self, QuorumError> {
         let clients = NodeClient::all(nodes, journal, namespace, &options);
-        Self::open_with_clients(journal, &clients, &options, jump).await
+        Self::open_with_clients(journal, &clients, &options).await
     }
 
     pub(super) async fn open_with_clients(
         journal: &JournalId,
         clients: &[Arc<NodeClient>],
         options: &QuorumOptions,
-        jump: Option<(Epoch, Epoch)>,
     ) -> Result<Self, QuorumError> {
         let (orders, received) = mpsc::channel(1);
         let limit = options.queued_edits_limit_bytes;
-        let (mut driver, status) =
+        let (driver, status) =
             Driver::new(journal.to_string(), clients, limit, options.timeouts.clone(), received);
-        driver.writer.epoch_jump = jump;
         let driver = task::spawn(driver.run()).abort_handle();
         let writer = Self { orders, status, driver };
         writer.order(Order::Open).await?;

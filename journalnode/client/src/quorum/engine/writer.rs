@@ -24,8 +24,6 @@ pub struct Writer {
     committed: Option<TxId>,
     question: Option<PendingRound>,
     last_round: RoundId,
-    /// If the highest promise is the first of these epochs, the writer proposes the second.
-    pub(crate) epoch_jump: Option<(Epoch, Epoch)>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -49,7 +47,6 @@ impl Writer {
             committed: None,
             question: None,
             last_round: RoundId(0),
-            epoch_jump: None,
         }
     }
 
@@ -236,10 +233,7 @@ impl Writer {
     ) -> Result<Option<(Operation, Call)>, QuorumError> {
         match operation {
             Operation::JournalState => {
-                let epoch = match (next_epoch(promises(tally))?, self.epoch_jump) {
-                    (next, Some((from, to))) if next.0 - 1 == from.0 => to.max(next),
-                    (next, _) => next,
-                };
+                let epoch = next_epoch(promises(tally))?;
                 return Ok(Some((Operation::NewEpoch(epoch), Call::NewEpoch(epoch))));
             }
             Operation::NewEpoch(epoch) => {

@@ -13,10 +13,7 @@ use crate::quorum::engine::{Answer, Call, NodeFailure, Outgoing};
 
 impl NodeClient {
     /// Sends a write-path RPC to the node.
-    pub(in crate::quorum) async fn write_path(
-        &self,
-        outgoing: Outgoing,
-    ) -> Result<Answer, NodeFailure> {
+    pub async fn write_path(&self, outgoing: Outgoing) -> Result<Answer, NodeFailure> {
         let Outgoing { call, info, .. } = outgoing;
         match (call, info) {
             (Call::JournalState, _) => self.journal_state().await,
@@ -115,7 +112,8 @@ impl NodeClient {
         Ok(Answer::NewEpoch(answer.last_segment_tx_id.and_then(TxId::from_wire)))
     }
 
-    pub(in crate::quorum) async fn format(&self, force: bool) -> Result<(), NodeFailure> {
+    /// Calls `format`.
+    pub async fn format(&self, force: bool) -> Result<(), NodeFailure> {
         let request = FormatRequestProto {
             jid: wire::journal_id_proto(&self.journal),
             ns_info: namespace_info_proto(&self.namespace),
@@ -125,7 +123,8 @@ impl NodeClient {
         self.call::<FormatResponseProto>("format", &request).await.map(drop)
     }
 
-    pub(in crate::quorum) async fn is_formatted(&self) -> Result<bool, NodeFailure> {
+    /// Calls `isFormatted`.
+    pub async fn is_formatted(&self) -> Result<bool, NodeFailure> {
         let request = IsFormattedRequestProto {
             jid: wire::journal_id_proto(&self.journal),
             name_service_id: self.name_service_id(),
