@@ -1,6 +1,6 @@
 //! Clients of JournalNodes of either kind, for the daemon and for its commands.
 //!
-//! [`quorum`] reads and writes a journal through a majority, and [`fetch`] downloads segments.
+//! [`quorum`] has the calls that write a journal, and [`fetch`] downloads segments.
 //! [`quorums`] finds the journals in the site files.
 
 pub mod command;

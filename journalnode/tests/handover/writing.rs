@@ -4,8 +4,8 @@ use std::io;
 use std::time::{Duration, Instant};
 
 use hadoop_ipc::client::Target;
-use journalnode_client::quorum::{NamespaceInfo, QuorumAdmin, QuorumOptions, QuorumWriter};
 use journalnode_log::types::{JournalId, LayoutVersion, StorageInfo, TxId};
+use journalnode_test_support::quorum::{NamespaceInfo, QuorumAdmin, QuorumOptions, QuorumWriter};
 use prost::Message;
 use tokio::sync::oneshot;
 use tokio::sync::oneshot::error::TryRecvError;

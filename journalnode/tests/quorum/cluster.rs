@@ -3,8 +3,8 @@ use std::time::Duration;
 use hadoop_ipc::client::Target;
 use hadoop_proto::qjournal::*;
 use hadoop_proto::{Bytes, Message, Required};
-use journalnode_client::quorum::*;
 use journalnode_log::types::{JournalId, LayoutVersion, StorageInfo, TxId};
+use journalnode_test_support::quorum::*;
 
 use super::support::requests;
 use super::support::served::Served;

@@ -1,9 +1,9 @@
 //! Reading committed edits, from caches and from files.
 
 use hadoop_proto::qjournal::JournalResponseProto;
-use journalnode_client::quorum::{CommittedEdits, QuorumOptions, QuorumReader, ReadError};
 use journalnode_log::editlog::encode_op;
 use journalnode_log::types::TxId;
+use journalnode_test_support::quorum::{CommittedEdits, QuorumOptions, QuorumReader, ReadError};
 
 use super::cluster::*;
 

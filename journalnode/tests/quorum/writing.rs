@@ -5,8 +5,8 @@
 use std::time::Duration;
 
 use hadoop_proto::qjournal::JournalResponseProto;
-use journalnode_client::quorum::{Phase, QuorumError, QuorumOptions};
 use journalnode_log::types::{Epoch, TxId};
+use journalnode_test_support::quorum::{Phase, QuorumError, QuorumOptions};
 
 use super::cluster::*;
 

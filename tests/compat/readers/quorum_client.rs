@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use hadoop_ipc::client::Target;
-use journalnode_client::quorum::{
-    NamespaceInfo, QuorumAdmin, QuorumOptions, QuorumReader, QuorumWriter,
-};
 use journalnode_log::editlog::encode_op;
 use journalnode_log::types::{Epoch, JournalId, LayoutVersion, StorageInfo, TxId};
+use journalnode_test_support::quorum::{
+    NamespaceInfo, QuorumAdmin, QuorumOptions, QuorumReader, QuorumWriter,
+};
 use system_tests::hadoop::{HdfsClient, JournalNode, Site};
 use system_tests::process::WorkDir;
 use tokio::runtime::Runtime;

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use hadoop_ipc::client::Target;
-use journalnode_client::quorum::{NamespaceInfo, QuorumAdmin, QuorumOptions};
 use journalnode_log::types::{JournalId, LayoutVersion, StorageInfo};
+use journalnode_test_support::quorum::{NamespaceInfo, QuorumAdmin, QuorumOptions};
 use rustix::process::Signal;
 use serde_json::Value;
 use system_tests::cluster::secure_site;

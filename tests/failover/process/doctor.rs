@@ -3,8 +3,8 @@
 use anyhow::{Context, Result, ensure};
 use failover::types::{ActiveNode, NameNodeId};
 use hadoop_ipc::client::Target;
-use journalnode_client::quorum::{NamespaceInfo, QuorumAdmin, QuorumOptions};
 use journalnode_log::types::{JournalId, LayoutVersion, StorageInfo};
+use journalnode_test_support::quorum::{NamespaceInfo, QuorumAdmin, QuorumOptions};
 use serde_json::Value;
 use system_tests::hadoop::{JournalNode, JournalNodeKind, Site};
 use system_tests::process::WorkDir;

@@ -14,9 +14,9 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, ensure};
 use hadoop_ipc::client::Target;
-use journalnode_client::quorum::{NamespaceInfo, QuorumOptions, QuorumWriter};
 use journalnode_log::editlog::encode_op;
 use journalnode_log::types::{JournalId, LayoutVersion, StorageInfo, TxId};
+use journalnode_test_support::quorum::{NamespaceInfo, QuorumOptions, QuorumWriter};
 use system_tests::bench::time;
 use system_tests::cluster::{Cluster, NAMESERVICE};
 use system_tests::federation::{Federation, URI};

@@ -15,10 +15,8 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail, ensure};
 use futures_util::future::join_all;
 use hadoop_ipc::client::Target;
-use journalnode_client::quorum::{
-    Answer, Batch, Call, NamespaceInfo, NodeClient, NodeFailure, NodeIndex, Outgoing,
-    QuorumOptions, Timeouts,
-};
+use journalnode_client::quorum::engine::{Answer, Batch, Call, NodeFailure, NodeIndex, Outgoing};
+use journalnode_client::quorum::{NamespaceInfo, NodeClient, QuorumOptions, Timeouts};
 use journalnode_log::editlog::{HEADER_BYTES, Header, OpDecoder, read_header};
 use journalnode_log::engine::RequestInfo;
 use journalnode_log::storage::layout;

@@ -4,6 +4,4 @@
 mod segment_fetcher;
 pub mod segment_url;
 
-#[cfg(feature = "testing")]
-pub(crate) use segment_fetcher::content_length;
 pub use segment_fetcher::{FetchError, SegmentFetcher};

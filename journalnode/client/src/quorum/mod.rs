@@ -1,30 +1,11 @@
-//! A client for a journal that is replicated across several JournalNodes. It is the equivalent of
-//! the NameNode's `QuorumJournalManager`, for use by tools and tests.
+//! The calls that write a journal on its JournalNodes, with Hadoop's keys for their timeouts.
 //!
-//! [`engine`] makes the decisions, without I/O. [`QuorumWriter`] becomes the journal's only writer,
-//! and [`QuorumAdmin`] formats the journal. For tests, `QuorumReader` reads as a standby NameNode
-//! does.
+//! `restore --in-place` sends each call to all nodes. The writer that needs only a majority, as a
+//! NameNode does, is in `tests/journal`.
 
-mod admin;
 pub mod engine;
-
-#[cfg(test)]
-mod model_tests;
 mod node_client;
 mod options;
-#[cfg(feature = "testing")]
-mod reader;
-#[cfg(feature = "testing")]
-pub mod simulated;
-mod writer;
 
-pub use admin::QuorumAdmin;
-pub use engine::{
-    Answer, Batch, Call, NodeFailure, NodeIndex, NodeVote, Outgoing, Phase, QuorumError,
-    QuorumLost, Vote, WriterStatus,
-};
 pub use node_client::{NamespaceInfo, NodeClient, NodeManifest, call_nodes, names};
 pub use options::{QuorumOptions, Timeouts};
-#[cfg(feature = "testing")]
-pub use reader::{CommittedEdits, QuorumReader, ReadError, SegmentReadError};
-pub use writer::QuorumWriter;

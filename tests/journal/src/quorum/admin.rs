@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use hadoop_ipc::client::Target;
+use journalnode_client::quorum::{NodeClient, call_nodes};
 use journalnode_log::types::JournalId;
 
 use super::engine::{Operation, QuorumError, Tally};
-use super::node_client::{NodeClient, call_nodes};
 use super::{NamespaceInfo, QuorumOptions};
 
 /// An administrative client for a journal. Its operations fail unless every node succeeds.

@@ -4,12 +4,11 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hadoop_ipc::client::Target;
+use journalnode_client::quorum::{NamespaceInfo, NodeClient, NodeManifest, QuorumOptions};
 use journalnode_log::types::{JournalId, TxId};
 use tokio::sync::watch;
 
 use super::engine::{QuorumError, WriterStatus};
-use super::node_client::{NamespaceInfo, NodeClient, NodeManifest};
-use super::options::QuorumOptions;
 use super::writer::QuorumWriter;
 
 /// One connection to each JournalNode. As in a NameNode, reads and writes share the connections.

@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use hadoop_ipc::client::Target;
 use hadoop_process::task;
+use journalnode_client::quorum::{NodeClient, names};
 use journalnode_log::types::{Epoch, JournalId, TxId};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::{AbortHandle, JoinSet};
@@ -17,7 +18,6 @@ use super::engine::{
     Answer, Command, Deadline, Event, NodeFailure, NodeIndex, NodeStatus, Operation, Order,
     Outgoing, Phase, QuorumError, RoundId, Writer, WriterStatus,
 };
-use super::node_client::{NodeClient, names};
 use super::{NamespaceInfo, QuorumOptions, Timeouts};
 
 /// The writer of a journal (`QuorumJournalManager`). It fences all earlier writers, and is itself
@@ -255,7 +255,7 @@ impl Driver {
     }
 
     fn start_clock(&mut self, round: RoundId, operation: Operation) {
-        let limit = self.timeouts.of(operation);
+        let limit = timeout_of(&self.timeouts, operation);
         self.deadline = Some((round, Deadline::new(self.started.elapsed(), limit)));
         if let Operation::AcceptRecovery { first, last } = operation {
             info!(journal = self.journal, segment = first.0, "recovering segment {first}-{last}");
@@ -304,19 +304,17 @@ async fn run(
     }
 }
 
-impl Timeouts {
-    /// Returns the timeout of an operation.
-    pub fn of(&self, operation: Operation) -> Duration {
-        match operation {
-            Operation::JournalState => self.journal_state,
-            Operation::NewEpoch(_) => self.new_epoch,
-            Operation::PrepareRecovery(_) => self.prepare_recovery,
-            Operation::AcceptRecovery { .. } => self.accept_recovery,
-            Operation::StartSegment(_) => self.start_segment,
-            Operation::Write { .. } | Operation::Purge(_) => self.write,
-            Operation::Finalize { .. } => self.finalize,
-            Operation::Manifest(_) | Operation::JournaledEdits(_) => self.read,
-            Operation::Format | Operation::IsFormatted => self.administration,
-        }
+/// Returns the timeout of an operation.
+fn timeout_of(timeouts: &Timeouts, operation: Operation) -> Duration {
+    match operation {
+        Operation::JournalState => timeouts.journal_state,
+        Operation::NewEpoch(_) => timeouts.new_epoch,
+        Operation::PrepareRecovery(_) => timeouts.prepare_recovery,
+        Operation::AcceptRecovery { .. } => timeouts.accept_recovery,
+        Operation::StartSegment(_) => timeouts.start_segment,
+        Operation::Write { .. } | Operation::Purge(_) => timeouts.write,
+        Operation::Finalize { .. } => timeouts.finalize,
+        Operation::Manifest(_) | Operation::JournaledEdits(_) => timeouts.read,
+        Operation::Format | Operation::IsFormatted => timeouts.administration,
     }
 }

@@ -1,10 +1,10 @@
 use std::time::Duration;
 
 use hadoop_ipc::client::{ClientOptions, Target};
-use journalnode_client::quorum::{
+use journalnode_log::types::{JournalId, LayoutVersion, StorageInfo, TxId};
+use journalnode_test_support::quorum::{
     NamespaceInfo, QuorumAdmin, QuorumOptions, QuorumReader, Timeouts,
 };
-use journalnode_log::types::{JournalId, LayoutVersion, StorageInfo, TxId};
 use tokio::time::sleep;
 
 use super::Host;

@@ -3,8 +3,8 @@ use std::fmt::{self, Display};
 use std::time::Duration;
 
 use bytes::Bytes;
-use journalnode_client::quorum::{QuorumError, QuorumReader, QuorumWriter};
 use journalnode_log::types::{Epoch, TxId};
+use journalnode_test_support::quorum::{QuorumError, QuorumReader, QuorumWriter};
 use tokio::time::sleep;
 
 use super::clients::{journal, namespace, options, targets};

@@ -3,7 +3,7 @@
 //!
 //! [`LINES`] lists every measurement and its goals. Each [`Section`] measures some of the lines, in
 //! its own file. Every server has a turn in every round. The same client writes to all servers:
-//! [`QuorumWriter`](journalnode_client::quorum::QuorumWriter), or Hadoop's client in
+//! [`QuorumWriter`](journalnode_test_support::quorum::QuorumWriter), or Hadoop's client in
 //! [`Section::HadoopJournals`]. A second instance of `journalnode` is the control: its difference
 //! from the first is noise, and results within that noise get no verdict. A minimal server that
 //! only receives, writes, syncs and responds shows the best achievable result.

@@ -3,8 +3,8 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use bytes::Bytes;
 use hadoop_ipc::client::Target;
-use journalnode_client::quorum::{NamespaceInfo, QuorumAdmin, QuorumOptions, QuorumWriter};
 use journalnode_log::types::{JournalId, LayoutVersion, StorageInfo, TxId};
+use journalnode_test_support::quorum::{NamespaceInfo, QuorumAdmin, QuorumOptions, QuorumWriter};
 
 use crate::bench::LongLog;
 

@@ -1,27 +1,13 @@
-//! The I/O-free logic of the quorum client. It decides which nodes must agree, which segment to
-//! recover, and which call to send next.
-//!
-//! [`Writer`] consumes events and returns commands, [`Tally`] counts responses, and [`choose`]
-//! selects the segment in a recovery. This module uses no sockets, clocks or tasks: the current
-//! time is passed in with each event.
+//! The calls to a JournalNode, their responses and their errors, without I/O. [`Tally`] counts the
+//! responses of several nodes.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod call;
-mod channel;
-mod deadline;
 mod error;
 mod error_details;
-mod recover;
 mod tally;
-mod writer;
-#[cfg(test)]
-mod writer_tests;
 
-pub use call::{Answer, Batch, Call, Command, Event, Order, Outgoing, RoundId};
-pub use channel::NodeStatus;
-pub(crate) use deadline::Deadline;
+pub use call::{Answer, Batch, Call, Outgoing};
 pub use error::{NodeVote, Operation, QuorumError, QuorumLost};
 pub use error_details::{Phase, RecoveryContradiction};
-pub use recover::{Choice, choose, newest_segment, next_epoch};
 pub use tally::{NodeFailure, NodeIndex, Tally, Verdict, Vote};
-pub use writer::{Writer, WriterStatus};

@@ -28,7 +28,7 @@ impl<T> Tally<T> {
     }
 
     /// Creates a tally that requires all `nodes` to succeed.
-    pub(crate) fn all_of(nodes: usize) -> Self {
+    pub fn all_of(nodes: usize) -> Self {
         Self::needing(nodes, nodes)
     }
 

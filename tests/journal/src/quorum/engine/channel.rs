@@ -4,7 +4,7 @@ use std::time::Duration;
 use journalnode_log::engine::RequestInfo;
 use journalnode_log::types::{Epoch, TxId};
 
-use super::{Answer, Call, NodeFailure, RoundId};
+use super::{Answer, Batch, Call, NodeFailure, RoundId};
 
 /// The minimum interval between heartbeats that report the writer's progress to an out-of-sync node
 /// (`IPCLoggerChannel.HEARTBEAT_INTERVAL_MILLIS`).
@@ -87,7 +87,7 @@ impl Channel {
         round: Option<RoundId>,
         call: Call,
     ) -> Result<(), NodeFailure> {
-        let bytes = call.edits_bytes();
+        let bytes = edits_bytes(&call);
         let queued_bytes = self.queued_bytes;
         if bytes > 0 && queued_bytes > 0 && queued_bytes + bytes > self.queue_limit_bytes {
             return Err(NodeFailure::TooFarBehind { queued_bytes });
@@ -113,7 +113,7 @@ impl Channel {
             Call::PrepareRecovery(_) if self.http.is_none() => {
                 (InFlight::AddressOf(queued), Call::JournalState)
             }
-            call if call.needs_sync() && !self.in_sync => {
+            call if needs_sync(call) && !self.in_sync => {
                 if !self.is_heartbeat_due(now) {
                     return self.fail(queued, NodeFailure::OutOfSync);
                 }
@@ -126,7 +126,7 @@ impl Channel {
             }
         };
         self.in_flight = Some(in_flight);
-        let info = epoch.filter(|_| call.has_request_info());
+        let info = epoch.filter(|_| has_request_info(&call));
         Next::Send(call, info.map(|epoch| self.request_info(epoch, committed)))
     }
 
@@ -181,7 +181,7 @@ impl Channel {
     }
 
     fn fail(&mut self, queued: Queued, failure: NodeFailure) -> Next {
-        self.queued_bytes -= queued.call.edits_bytes();
+        self.queued_bytes -= edits_bytes(&queued.call);
         Next::Failed(queued.round, failure)
     }
 
@@ -190,9 +190,9 @@ impl Channel {
         queued: Queued,
         answer: Result<Answer, NodeFailure>,
     ) -> Option<(RoundId, Result<Answer, NodeFailure>)> {
-        self.queued_bytes -= queued.call.edits_bytes();
+        self.queued_bytes -= edits_bytes(&queued.call);
         match (&queued.call, &answer) {
-            (Call::Journal(batch), Ok(_)) => self.acked = batch.last(),
+            (Call::Journal(batch), Ok(_)) => self.acked = last_txid(batch),
             (Call::Journal(_), Err(_)) => self.in_sync = false,
             (Call::StartSegment(_), Ok(_)) => self.in_sync = true,
             _ => {}
@@ -201,10 +201,27 @@ impl Channel {
     }
 }
 
-impl super::Batch {
-    /// Returns the last transaction; `None` for an empty batch.
-    fn last(&self) -> Option<TxId> {
-        (self.count > 0).then(|| TxId(self.first.0.saturating_add(i64::from(self.count) - 1)))
+/// Returns the last transaction; `None` for an empty batch.
+fn last_txid(batch: &Batch) -> Option<TxId> {
+    (batch.count > 0).then(|| TxId(batch.first.0.saturating_add(i64::from(batch.count) - 1)))
+}
+
+/// Whether the call carries a header with the writer's epoch, serial number and committed
+/// transaction ID.
+fn has_request_info(call: &Call) -> bool {
+    !matches!(call, Call::JournalState | Call::NewEpoch(_))
+}
+
+/// Whether the call must not be sent to a node that missed part of the segment.
+fn needs_sync(call: &Call) -> bool {
+    matches!(call, Call::Journal(_) | Call::Finalize { .. })
+}
+
+/// Returns the number of bytes that count toward the limit on queued edits.
+fn edits_bytes(call: &Call) -> usize {
+    match call {
+        Call::Journal(batch) => batch.records.len(),
+        _ => 0,
     }
 }
 
@@ -213,7 +230,6 @@ mod tests {
     use bytes::Bytes;
 
     use super::*;
-    use crate::quorum::engine::Batch;
 
     const EPOCH: Option<Epoch> = Some(Epoch(1));
     const ROUND: Option<RoundId> = Some(RoundId(1));

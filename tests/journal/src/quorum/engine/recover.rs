@@ -3,8 +3,7 @@ use std::cmp::Ordering;
 use journalnode_log::engine::PreparedRecovery;
 use journalnode_log::types::{Epoch, SegmentState, TxId};
 
-use super::error_details::RecoveryContradiction;
-use super::{NodeIndex, QuorumError};
+use super::{NodeIndex, QuorumError, RecoveryContradiction};
 
 /// The result of a recovery decision: the segment, and a node that has it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -5,10 +5,10 @@ use journalnode_log::engine::PreparedRecovery;
 use journalnode_log::types::{Epoch, SegmentState, TxId};
 
 use super::channel::{Channel, Next};
-use super::error_details::Phase;
 use super::{
     Answer, Batch, Call, Command, Event, NodeFailure, NodeIndex, NodeStatus, Operation, Order,
-    Outgoing, QuorumError, QuorumLost, RoundId, Tally, Verdict, choose, newest_segment, next_epoch,
+    Outgoing, Phase, QuorumError, QuorumLost, RoundId, Tally, Verdict, choose, newest_segment,
+    next_epoch,
 };
 
 /// The state machine of a journal's single writer, which replicates edits to a majority of the

@@ -11,6 +11,8 @@ use futures_util::StreamExt;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use hadoop_ipc::client::Target;
+use journalnode_client::fetch::segment_url::segment_url;
+use journalnode_client::quorum::{NodeClient, NodeManifest, call_nodes, names};
 use journalnode_log::editlog::{Op, OpDecoder, agreed_prefix};
 use journalnode_log::engine::ManifestEntry;
 use journalnode_log::types::{JournalId, LayoutVersion, StorageInfo, TxId};
@@ -19,9 +21,7 @@ use tokio::time::{Instant, timeout_at};
 use tracing::debug;
 
 use super::engine::{NodeFailure, NodeIndex, Operation, QuorumError, QuorumLost, Tally, Verdict};
-use super::node_client::{NodeClient, NodeManifest, call_nodes, names};
 use super::{NamespaceInfo, QuorumOptions};
-use crate::fetch::segment_url::segment_url;
 
 pub use segment_stream::{ReadError, SegmentReadError};
 

@@ -3,13 +3,13 @@ use std::time::Duration;
 use hadoop_health::web::HttpClient;
 use http_body_util::BodyExt;
 use hyper::body::Incoming;
+use hyper::header::CONTENT_LENGTH;
 use hyper::{Response, StatusCode, Uri};
 use journalnode_log::editlog::{BadOp, Op, OpDecoder};
 use journalnode_log::types::TxId;
 use thiserror::Error;
 use tokio::time::timeout;
 
-use crate::fetch::content_length;
 use crate::quorum::QuorumOptions;
 use crate::quorum::engine::QuorumError;
 
@@ -87,7 +87,8 @@ impl SegmentStream {
         if response.status() != StatusCode::OK {
             return Err(SegmentReadError::Status(response.status().as_u16()));
         }
-        match content_length(response.headers()) {
+        let length = response.headers().get(CONTENT_LENGTH);
+        match length.and_then(|length| length.to_str().ok()?.parse::<u64>().ok()) {
             None | Some(0) => Err(SegmentReadError::NoContentLength),
             Some(_) => Ok(response),
         }

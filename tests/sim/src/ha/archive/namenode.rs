@@ -22,9 +22,9 @@ use hadoop_proto::qjournal::{
     GetJournalStateRequestProto, GetJournalStateResponseProto, NewEpochRequestProto,
     NewEpochResponseProto,
 };
-use journalnode_client::quorum::{QuorumOptions, QuorumReader, QuorumWriter};
 use journalnode_log::editlog::{Op, OpDecoder, encode_header, encode_op};
 use journalnode_log::types::{LayoutVersion, TxId};
+use journalnode_test_support::quorum::{QuorumOptions, QuorumReader, QuorumWriter};
 use md5::{Digest, Md5};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::sleep;

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use journalnode_client::quorum::simulated::{SharedConnections, WriterHandle};
-use journalnode_client::quorum::{QuorumError, QuorumOptions, QuorumReader, QuorumWriter};
 use journalnode_log::types::{Epoch, TxId};
+use journalnode_test_support::quorum::simulated::{SharedConnections, WriterHandle};
+use journalnode_test_support::quorum::{QuorumError, QuorumOptions, QuorumReader, QuorumWriter};
 
 use super::edits::{self, Edit};
 use crate::ha::record;

@@ -7,8 +7,8 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use hadoop_process::task;
-use journalnode_client::quorum::simulated::SharedConnections;
 use journalnode_log::types::{SegmentFile, TxId};
+use journalnode_test_support::quorum::simulated::SharedConnections;
 use tokio::time::{sleep, timeout};
 
 use super::edits::{Edit, EditSource};

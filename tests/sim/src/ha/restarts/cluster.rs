@@ -6,7 +6,7 @@ use hadoop_conf::HostPort;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Target};
 use hadoop_proto::client_protocol::EmptyProto;
 use journalnode::simulation::is_ok_to_stop;
-use journalnode_client::quorum::WriterStatus;
+use journalnode_test_support::quorum::WriterStatus;
 use test_support::fault::{Fault, JournalEvent, Role};
 use test_support::schedule::{Schedule, TimedFault};
 use tokio::time::{Instant, sleep, sleep_until};

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use journalnode_client::quorum::simulated::SharedConnections;
 use journalnode_log::types::TxId;
+use journalnode_test_support::quorum::simulated::SharedConnections;
 use tokio::sync::Mutex;
 use tokio::time::sleep;
 
