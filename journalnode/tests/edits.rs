@@ -7,9 +7,9 @@ use std::time::Duration;
 use journalnode::journal::{Blocking, Hints, JournalOptions, Progress};
 use journalnode_log::editlog::{Checkpoint, Position, encode_header, encode_op};
 use journalnode_log::engine::{Failure, Refusal};
-use journalnode_log::storage::disk::faulty::FaultyDisk;
 use journalnode_log::storage::disk::{Disk, OpenMode, RealDisk};
 use journalnode_log::types::{JournalId, LayoutVersion, SegmentFile, TxId};
+use journalnode_test_support::faulty_disk::FaultyDisk;
 use tempfile::TempDir;
 
 use crate::support::writer::{Writer, faulty, node, node_with, options};

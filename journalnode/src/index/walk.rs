@@ -154,10 +154,10 @@ mod tests {
     use std::path::Path;
 
     use journalnode_log::editlog::{OP_INVALID, encode_header, encode_op};
-    use journalnode_log::storage::disk::faulty::FaultyDisk;
     use journalnode_log::storage::disk::{Disk, DiskFile, OpenMode};
     use journalnode_log::storage::paced_file::ReadPace;
     use journalnode_log::types::LayoutVersion;
+    use journalnode_test_support::faulty_disk::FaultyDisk;
 
     use super::*;
 

@@ -164,9 +164,9 @@ mod tests {
     use std::sync::Arc;
 
     use journalnode_log::editlog::{encode_header, encode_op};
-    use journalnode_log::storage::disk::faulty::FaultyDisk;
     use journalnode_log::storage::disk::{Disk, OpenMode};
     use journalnode_log::types::LayoutVersion;
+    use journalnode_test_support::faulty_disk::FaultyDisk;
 
     use super::*;
 

@@ -8,9 +8,9 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use journalnode_log::editlog::{HEADER_BYTES, MIN_OP_BYTES};
-use journalnode_log::storage::disk::faulty::FaultyDisk;
 use journalnode_log::storage::disk::{Disk, OpenMode, RealDisk};
 use journalnode_log::types::{SegmentFile, TxId};
+use journalnode_test_support::faulty_disk::FaultyDisk;
 use tempfile::tempdir;
 
 use crate::support::writer::{PLENTY_BYTES, Writer, faulty, node};

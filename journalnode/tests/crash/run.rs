@@ -4,9 +4,9 @@ use std::sync::Arc;
 use journalnode_log::editlog::encode_header;
 use journalnode_log::engine::{Effect, ScanTarget};
 use journalnode_log::storage::disk::Disk;
-use journalnode_log::storage::disk::faulty::FaultyDisk;
 use journalnode_log::storage::{Contents, JournalStorage, StorageError, StorageOptions};
 use journalnode_log::types::{Epoch, LayoutVersion, SegmentFile, TxId};
+use journalnode_test_support::faulty_disk::FaultyDisk;
 
 use super::model::Model;
 use super::script::{Step, records};

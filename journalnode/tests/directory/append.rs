@@ -6,11 +6,11 @@ use std::sync::Arc;
 use bytes::Bytes;
 use journalnode_log::engine::{Effect, ScanTarget};
 use journalnode_log::storage::disk::Disk;
-use journalnode_log::storage::disk::faulty::FaultyDisk;
 use journalnode_log::storage::{
     AppendFault, AppendPhase, JournalStorage, Outcome, StorageError, StorageOptions,
 };
 use journalnode_log::types::{Epoch, SegmentFile, TxId};
+use journalnode_test_support::faulty_disk::FaultyDisk;
 
 use super::fixture::{append, info, open_segment};
 

@@ -3,27 +3,43 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use journalnode_log::engine::fixture::{file, namespace, segment, storage};
+use journalnode_log::engine::{Effect, ScanTarget};
+use journalnode_log::storage::disk::{Disk, OpenMode, RealDisk};
+use journalnode_log::storage::{
+    JournalStorage, PREALLOCATION_BYTES, SegmentWriter, StorageError, StorageOptions,
+};
+use journalnode_log::types::{Epoch, LayoutVersion, PaxosRecord, TxId};
+use journalnode_test_support::faulty_disk::FaultyDisk;
 use rustix::fs::{OFlags, fcntl_getfl};
-use rustix::io::Errno;
 
-use super::{accept_recovery, append, written};
-use crate::engine::fixture::{file, namespace, storage};
-use crate::engine::{Effect, ScanTarget};
-use crate::storage::disk::faulty::FaultyDisk;
-use crate::storage::disk::{Disk, DiskError, OpenMode, RealDisk};
-use crate::storage::segment_writer::SegmentWriter;
-use crate::storage::{JournalStorage, PREALLOCATION_BYTES, StorageError, StorageOptions};
-use crate::types::{Epoch, LayoutVersion, TxId};
+use super::fixture::{append, open_segment, records};
 
 const ROOT: &str = "/journal";
+const SEGMENT: &str = "current/edits_inprogress_0000000000000000001";
 
 /// The number of ways to lose unsynced data that are tried.
 const SEEDS: u64 = 8;
 
+fn accept_recovery() -> Effect {
+    Effect::WritePaxos(PaxosRecord { segment: segment(1, 2), accepted_in: Epoch(5) })
+}
+
+/// Creates a journal that has synced transaction 1 but not transaction 2, and has accepted a
+/// recovery of both.
 fn recovered(disk: &FaultyDisk) -> JournalStorage {
-    let mut journal = written(Arc::new(disk.clone()), Path::new(ROOT));
-    journal.apply(&append(2, false)).unwrap();
-    journal.apply(&accept_recovery()).unwrap();
+    let mut journal = restart(disk).unwrap();
+    for effect in [
+        Effect::Format { info: namespace(), force: false },
+        Effect::PromiseEpoch(Epoch(5)),
+        Effect::SetWriterEpoch(Epoch(5)),
+        open_segment(1),
+        append(1, 1),
+        Effect::Append { first: TxId(2), last: TxId(2), records: records(2, 2), sync: false },
+        accept_recovery(),
+    ] {
+        journal.apply(&effect).unwrap();
+    }
     journal
 }
 
@@ -69,14 +85,6 @@ fn sync_on_write_opens_the_file_with_o_dsync() {
 }
 
 #[test]
-fn an_io_error_is_none_of_the_tolerated_errors() {
-    let error = DiskError::new("sync", Path::new(ROOT), Errno::IO);
-    assert!(!error.is_unsupported());
-    assert!(!error.is_denied());
-    assert!(!error.is_already_exists());
-}
-
-#[test]
 fn failed_syncs_of_promises_and_paxos_records_are_reported_as_such() {
     for (effect, syncs) in [
         (Effect::PromiseEpoch(Epoch(6)), 2),
@@ -111,7 +119,7 @@ fn a_start_fails_if_unsynced_edits_cannot_be_rewritten() {
     let disk = FaultyDisk::new(0);
     let _killed = recovered(&disk);
     disk.kill();
-    disk.make_unreadable(&Path::new(ROOT).join(super::SEGMENT)).unwrap();
+    disk.make_unreadable(&Path::new(ROOT).join(SEGMENT)).unwrap();
     assert!(restart(&disk).is_err());
 }
 

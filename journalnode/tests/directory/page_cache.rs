@@ -7,12 +7,12 @@ use std::sync::Arc;
 
 use journalnode_log::editlog::{encode_header, encode_op};
 use journalnode_log::engine::{Effect, ScanTarget};
-use journalnode_log::storage::disk::faulty::FaultyDisk;
 use journalnode_log::storage::disk::{Disk, OpenMode};
 use journalnode_log::storage::{Contents, JournalStorage, StorageOptions};
 use journalnode_log::types::{
     Epoch, LayoutVersion, PaxosRecord, SegmentFile, SegmentState, StorageInfo, TxId,
 };
+use journalnode_test_support::faulty_disk::FaultyDisk;
 
 use super::fixture::{append, info, open_segment, records};
 

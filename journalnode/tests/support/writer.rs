@@ -12,9 +12,9 @@ use journalnode_client::fetch::SegmentFetcher;
 use journalnode_log::editlog::encode_op;
 use journalnode_log::engine::{self, Failure, RequestInfo};
 use journalnode_log::storage::StorageOptions;
-use journalnode_log::storage::disk::faulty::FaultyDisk;
 use journalnode_log::storage::disk::{Disk, RealDisk};
 use journalnode_log::types::{Epoch, LayoutVersion, SegmentState, StorageInfo, TxId};
+use journalnode_test_support::faulty_disk::FaultyDisk;
 
 use super::requests;
 

@@ -31,7 +31,7 @@ const JOURNAL_CODE: [&str; 3] =
     ["journalnode/log/src/editlog/", "journalnode/log/src/engine/", "journalnode/log/src/storage/"];
 
 /// A file is test code if its path contains one of these texts.
-const TEST_CODE: [&str; 3] = ["tests", "/engine/fixture/", "/disk/faulty/"];
+const TEST_CODE: [&str; 2] = ["tests", "/engine/fixture/"];
 
 /// The call that tells a simulation from a real host. A mutant of such a condition would start real
 /// processes, each of which would run the simulation again, so these conditions are never mutated.

@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use journalnode_log::editlog::{HEADER_BYTES, OpDecoder, split};
-use journalnode_log::storage::disk::faulty::FaultyDisk;
 use journalnode_log::storage::disk::{Disk, EntryKind, OpenMode};
 use journalnode_log::types::{SegmentFile, TxId};
+use journalnode_test_support::faulty_disk::FaultyDisk;
 
 use crate::hosts::{EDITS, ROOT};
 use crate::seed::Seed;

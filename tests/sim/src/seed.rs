@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use clap::ValueEnum;
-use journalnode_log::storage::disk::faulty::Lie;
+use journalnode_test_support::faulty_disk::Lie;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 

@@ -45,4 +45,6 @@ pub use error::{AppendFault, AppendPhase, StorageError};
 pub use format::StorageOptions;
 pub use journal_files::{DownloadFile, EditsRead, JournalFiles, OpenedSegment};
 pub use journal_storage::JournalStorage;
+#[cfg(feature = "testing")]
+pub use segment_writer::{AppendFailure, LONGEST_PADDING_BYTES, SegmentWriter};
 pub use segment_writer::{ExportedSegment, PREALLOCATION_BYTES};

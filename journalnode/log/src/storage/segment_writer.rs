@@ -11,6 +11,7 @@
 //!   NameNode's fsimage. Before Linux 5.8, `syncfs` also does not report write errors.
 //! - Use one shared log for all journals. After a power failure, Hadoop's JournalNode and earlier
 //!   versions of `journalnode` would not find the edits.
+#![cfg_attr(not(feature = "testing"), expect(unreachable_pub, reason = "exported only to tests"))]
 
 use std::path::{Path, PathBuf};
 
@@ -41,7 +42,7 @@ const PADDED_BATCH_BYTES: usize = 256 * 1024;
 static PADDING: [u8; 256 * 1024] = [OP_INVALID; 256 * 1024];
 
 /// The maximum amount of padding in a file, in bytes.
-pub(super) const LONGEST_PADDING_BYTES: u64 = MAX_GROWTH_BYTES + PREALLOCATION_BYTES as u64;
+pub const LONGEST_PADDING_BYTES: u64 = MAX_GROWTH_BYTES + PREALLOCATION_BYTES as u64;
 
 /// The maximum amount of unsynced data in a segment, in bytes. At startup, this bounds the region
 /// in which an earlier process may have lost data (see `rewrite_unsynced::settle`).
@@ -57,7 +58,7 @@ pub(super) const UNSYNCED_LIMIT_BYTES: u64 = 8 * 1024 * 1024;
 /// because it takes 50% longer for small batches, and readers would have to fetch the pages from
 /// the disk.
 #[derive(Debug)]
-pub(super) struct SegmentWriter {
+pub struct SegmentWriter {
     path: PathBuf,
     file: Box<dyn DiskFile>,
     sync_on_write: bool,
@@ -77,7 +78,7 @@ impl SegmentWriter {
     /// Creates or truncates the file, and writes the header and the padding. On return, the content
     /// and the name are durable, so no batch is ever acknowledged in a file that a crash could
     /// lose.
-    pub(super) fn create(
+    pub fn create(
         disk: &dyn Disk,
         path: PathBuf,
         layout_version: LayoutVersion,
@@ -121,7 +122,7 @@ impl SegmentWriter {
 
     /// Returns the offset of the next batch, the length of the file, and the offset of the last
     /// batch.
-    pub(super) fn offsets(&self) -> (u64, u64, u64) {
+    pub fn offsets(&self) -> (u64, u64, u64) {
         (self.offset, self.len, self.last_batch)
     }
 
@@ -157,7 +158,7 @@ impl SegmentWriter {
 
     /// Recreates the file after it was deleted. Its content remains readable through the open
     /// descriptor.
-    pub(super) fn restore(&mut self, disk: &dyn Disk) -> Result<(), DiskError> {
+    pub fn restore(&mut self, disk: &dyn Disk) -> Result<(), DiskError> {
         let copy = with_suffix(&self.path, ".tmp");
         let file = disk.open(&copy, OpenMode::Truncate { sync_on_write: self.sync_on_write })?;
         let copied = copy_content(self.file.as_ref(), file.as_ref(), 0)
@@ -173,7 +174,7 @@ impl SegmentWriter {
     }
 
     /// Appends a batch.
-    pub(super) fn append(&mut self, records: &Bytes, sync: bool) -> Result<(), AppendFailure> {
+    pub fn append(&mut self, records: &Bytes, sync: bool) -> Result<(), AppendFailure> {
         let end = self.offset + records.len() as u64;
         self.write(records)?;
         (self.last_batch, self.offset) = (self.offset, end);
@@ -309,7 +310,7 @@ impl SegmentWriter {
 
 /// The error from a failed append, before any attempt to repair the file.
 #[derive(Debug)]
-pub(super) struct AppendFailure {
+pub struct AppendFailure {
     during: AppendPhase,
     source: DiskError,
 }
@@ -425,63 +426,5 @@ pub(super) fn copy_content(
                 offset += read as u64;
             }
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::storage::disk::faulty::FaultyDisk;
-
-    const MIB: u64 = 1 << 20;
-
-    fn writer(disk: &FaultyDisk) -> SegmentWriter {
-        let path = PathBuf::from("/edits");
-        SegmentWriter::create(disk, path, LayoutVersion::CURRENT, false).unwrap()
-    }
-
-    /// Appends a batch that ends at offset `end`.
-    fn append_up_to(writer: &mut SegmentWriter, end: u64) -> bool {
-        let records = Bytes::from(vec![3; (end - writer.offset) as usize]);
-        writer.append(&records, true).is_ok()
-    }
-
-    fn len(writer: &SegmentWriter) -> u64 {
-        let len = writer.file.len_bytes().unwrap();
-        assert_eq!(len, writer.len);
-        len
-    }
-
-    #[test]
-    fn large_batch_skips_preallocation_and_next_small_batch_grows_segment_by_half() {
-        let mut writer = writer(&FaultyDisk::new(0));
-        for (end, grown) in [(MIB, 2 * MIB), (4 * MIB, 6 * MIB), (40 * MIB, 48 * MIB)] {
-            assert!(append_up_to(&mut writer, end));
-            assert_eq!(len(&writer), end);
-            assert!(append_up_to(&mut writer, end + 1));
-            assert_eq!(len(&writer), grown);
-            assert!(grown - end <= LONGEST_PADDING_BYTES);
-        }
-    }
-
-    #[test]
-    fn segment_grows_in_small_steps_if_growth_is_frequent() {
-        let mut writer = writer(&FaultyDisk::new(0));
-        assert!(append_up_to(&mut writer, 40 * MIB));
-        assert!(append_up_to(&mut writer, 40 * MIB + 100_000));
-        assert_eq!(len(&writer), 41 * MIB);
-    }
-
-    #[test]
-    fn batch_is_written_if_only_padding_does_not_fit() {
-        let disk = FaultyDisk::new(0);
-        let mut writer = writer(&disk);
-        assert!(append_up_to(&mut writer, 8 * MIB));
-        disk.set_free_space_bytes(MIB + MIB / 3);
-        assert!(append_up_to(&mut writer, 8 * MIB + 1));
-        assert!(len(&writer) > 8 * MIB);
-        let end = writer.len;
-        assert!(append_up_to(&mut writer, end));
-        assert!(!append_up_to(&mut writer, end + MIB));
     }
 }

@@ -20,10 +20,11 @@ use std::path::Path;
 use std::sync::Arc;
 
 use file::{FaultyFile, FaultyLock};
+use journalnode_log::storage::disk::{
+    Disk, DiskError, DiskFile, Entry, EntryKind, LockAttempt, OpenMode,
+};
 use parking_lot::{Mutex, MutexGuard};
 use state::{DirNode, FileNode, Node, PlannedResult, State, failed, off};
-
-use super::{Disk, DiskError, DiskFile, Entry, EntryKind, LockAttempt, OpenMode};
 
 /// The simulated disk. Clones share the same state.
 #[derive(Clone, Debug)]

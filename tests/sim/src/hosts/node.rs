@@ -21,7 +21,7 @@ use journalnode::simulation::coordinate_restarts;
 use journalnode::sync::{SyncOptions, Syncers};
 use journalnode_client::fetch::SegmentFetcher;
 use journalnode_log::storage::StorageOptions;
-use journalnode_log::storage::disk::faulty::FaultyDisk;
+use journalnode_test_support::faulty_disk::FaultyDisk;
 use tokio::sync::oneshot;
 
 use super::clients::{HTTP_PORT, JOURNAL, NODES, RPC_PORT};

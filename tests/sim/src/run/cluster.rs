@@ -3,7 +3,7 @@ use std::rc::Rc;
 use std::time::{Duration, SystemTime};
 
 use journalnode_log::storage::disk::Disk;
-use journalnode_log::storage::disk::faulty::FaultyDisk;
+use journalnode_test_support::faulty_disk::FaultyDisk;
 use turmoil::{Builder, Sim};
 
 use super::Watch;

@@ -6,8 +6,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use cluster::Cluster;
-use journalnode_log::storage::disk::faulty::FaultyDisk;
 use journalnode_log::types::TxId;
+use journalnode_test_support::faulty_disk::FaultyDisk;
 
 use crate::checks::{self, CommittedTxIds, NodeEpochs};
 use crate::history::{History, Records};

@@ -2,8 +2,6 @@
 //! with crashes, and its real implementation. All calls block, and every error names the operation
 //! and the path.
 
-#[cfg(any(test, feature = "testing"))]
-pub mod faulty;
 mod lock;
 mod system;
 

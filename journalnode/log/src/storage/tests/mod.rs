@@ -1,6 +1,5 @@
 //! The storage's checks against losing an edit or an epoch promise in rare situations.
 
-mod disk_failures;
 mod external_changes;
 mod hand_over;
 mod system_calls;

@@ -4,7 +4,9 @@ use std::path::Path;
 use std::process::Command;
 use std::{env, fs};
 
-use crate::storage::disk::{Disk, LockAttempt, RealDisk};
+use rustix::io::Errno;
+
+use crate::storage::disk::{Disk, DiskError, LockAttempt, RealDisk};
 
 /// The environment variable that marks the child process.
 const CHILD: &str = "JOURNALNODE_TEST_PRELOADED";
@@ -60,4 +62,12 @@ fn a_lock_on_a_removed_file_is_taken_again() {
         assert!(matches!(first, LockAttempt::Held(_)));
         assert!(matches!(second, LockAttempt::Busy { .. }));
     });
+}
+
+#[test]
+fn an_io_error_is_none_of_the_tolerated_errors() {
+    let error = DiskError::new("sync", Path::new("/journal"), Errno::IO);
+    assert!(!error.is_unsupported());
+    assert!(!error.is_denied());
+    assert!(!error.is_already_exists());
 }

@@ -15,7 +15,7 @@ use hadoop_conf::Configuration;
 use hadoop_process::tools::ToolExit;
 use journalnode_backup::simulation::{archive, restore, verify_archive};
 use journalnode_log::storage::disk::Disk;
-use journalnode_log::storage::disk::faulty::FaultyDisk;
+use journalnode_test_support::faulty_disk::FaultyDisk;
 use test_support::fault::Role;
 use test_support::schedule::Schedule;
 use tokio::sync::oneshot;
