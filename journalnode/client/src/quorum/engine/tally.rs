@@ -160,7 +160,7 @@ impl NodeFailure {
     }
 
     /// Whether the node detected a violated invariant.
-    pub(crate) fn is_assertion(&self) -> bool {
+    pub fn is_assertion(&self) -> bool {
         matches!(self, Self::Refused { class, .. } if class == ASSERTION)
     }
 }
