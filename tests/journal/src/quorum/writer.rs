@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use hadoop_ipc::client::Target;
 use hadoop_process::task;
+use journalnode_client::quorum::{NodeClient, names};
 use journalnode_log::types::{Epoch, JournalId, TxId};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::{AbortHandle, JoinSet};
@@ -17,7 +18,6 @@ use super::engine::{
     Answer, Command, Deadline, Event, NodeFailure, NodeIndex, NodeStatus, Operation, Order,
     Outgoing, Phase, QuorumError, RoundId, Writer, WriterStatus,
 };
-use super::node_client::{NodeClient, names};
 use super::{NamespaceInfo, QuorumOptions, Timeouts};
 
 /// The writer of a journal (`QuorumJournalManager`). It fences all earlier writers, and is itself
@@ -42,32 +42,19 @@ impl QuorumWriter {
         namespace: &NamespaceInfo,
         options: QuorumOptions,
     ) -> Result<Self, QuorumError> {
-        Self::open_with_jump(journal, nodes, namespace, options, None).await
-    }
-
-    /// Like [`open`](Self::open). See `Writer::epoch_jump` for the meaning of `jump`.
-    pub async fn open_with_jump(
-        journal: &JournalId,
-        nodes: &[Target],
-        namespace: &NamespaceInfo,
-        options: QuorumOptions,
-        jump: Option<(Epoch, Epoch)>,
-    ) -> Result<Self, QuorumError> {
         let clients = NodeClient::all(nodes, journal, namespace, &options);
-        Self::open_with_clients(journal, &clients, &options, jump).await
+        Self::open_with_clients(journal, &clients, &options).await
     }
 
     pub(super) async fn open_with_clients(
         journal: &JournalId,
         clients: &[Arc<NodeClient>],
         options: &QuorumOptions,
-        jump: Option<(Epoch, Epoch)>,
     ) -> Result<Self, QuorumError> {
         let (orders, received) = mpsc::channel(1);
         let limit = options.queued_edits_limit_bytes;
-        let (mut driver, status) =
+        let (driver, status) =
             Driver::new(journal.to_string(), clients, limit, options.timeouts.clone(), received);
-        driver.writer.epoch_jump = jump;
         let driver = task::spawn(driver.run()).abort_handle();
         let writer = Self { orders, status, driver };
         writer.order(Order::Open).await?;
@@ -268,7 +255,7 @@ impl Driver {
     }
 
     fn start_clock(&mut self, round: RoundId, operation: Operation) {
-        let limit = self.timeouts.of(operation);
+        let limit = timeout_of(&self.timeouts, operation);
         self.deadline = Some((round, Deadline::new(self.started.elapsed(), limit)));
         if let Operation::AcceptRecovery { first, last } = operation {
             info!(journal = self.journal, segment = first.0, "recovering segment {first}-{last}");
@@ -317,19 +304,17 @@ async fn run(
     }
 }
 
-impl Timeouts {
-    /// Returns the timeout of an operation.
-    pub fn of(&self, operation: Operation) -> Duration {
-        match operation {
-            Operation::JournalState => self.journal_state,
-            Operation::NewEpoch(_) => self.new_epoch,
-            Operation::PrepareRecovery(_) => self.prepare_recovery,
-            Operation::AcceptRecovery { .. } => self.accept_recovery,
-            Operation::StartSegment(_) => self.start_segment,
-            Operation::Write { .. } | Operation::Purge(_) => self.write,
-            Operation::Finalize { .. } => self.finalize,
-            Operation::Manifest(_) | Operation::JournaledEdits(_) => self.read,
-            Operation::Format | Operation::IsFormatted => self.administration,
-        }
+/// Returns the timeout of an operation.
+fn timeout_of(timeouts: &Timeouts, operation: Operation) -> Duration {
+    match operation {
+        Operation::JournalState => timeouts.journal_state,
+        Operation::NewEpoch(_) => timeouts.new_epoch,
+        Operation::PrepareRecovery(_) => timeouts.prepare_recovery,
+        Operation::AcceptRecovery { .. } => timeouts.accept_recovery,
+        Operation::StartSegment(_) => timeouts.start_segment,
+        Operation::Write { .. } | Operation::Purge(_) => timeouts.write,
+        Operation::Finalize { .. } => timeouts.finalize,
+        Operation::Manifest(_) | Operation::JournaledEdits(_) => timeouts.read,
+        Operation::Format | Operation::IsFormatted => timeouts.administration,
     }
 }

@@ -4,12 +4,11 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hadoop_ipc::client::Target;
+use journalnode_client::quorum::{NamespaceInfo, NodeClient, NodeManifest, QuorumOptions};
 use journalnode_log::types::{JournalId, TxId};
 use tokio::sync::watch;
 
 use super::engine::{QuorumError, WriterStatus};
-use super::node_client::{NamespaceInfo, NodeClient, NodeManifest};
-use super::options::QuorumOptions;
 use super::writer::QuorumWriter;
 
 /// One connection to each JournalNode. As in a NameNode, reads and writes share the connections.
@@ -33,7 +32,7 @@ impl SharedConnections {
 
     /// Like [`QuorumWriter::open`], on these connections.
     pub async fn open_writer(&self) -> Result<QuorumWriter, QuorumError> {
-        QuorumWriter::open_with_clients(&self.journal, &self.clients, &self.options, None).await
+        QuorumWriter::open_with_clients(&self.journal, &self.clients, &self.options).await
     }
 
     /// Calls `getEditLogManifest` on one node; `None` if the call fails.

@@ -5,10 +5,10 @@ use journalnode_log::engine::PreparedRecovery;
 use journalnode_log::types::{Epoch, SegmentState, TxId};
 
 use super::channel::{Channel, Next};
-use super::error_details::Phase;
 use super::{
     Answer, Batch, Call, Command, Event, NodeFailure, NodeIndex, NodeStatus, Operation, Order,
-    Outgoing, QuorumError, QuorumLost, RoundId, Tally, Verdict, choose, newest_segment, next_epoch,
+    Outgoing, Phase, QuorumError, QuorumLost, RoundId, Tally, Verdict, choose, newest_segment,
+    next_epoch,
 };
 
 /// The state machine of a journal's single writer, which replicates edits to a majority of the
@@ -24,8 +24,6 @@ pub struct Writer {
     committed: Option<TxId>,
     question: Option<PendingRound>,
     last_round: RoundId,
-    /// If the highest promise is the first of these epochs, the writer proposes the second.
-    pub(crate) epoch_jump: Option<(Epoch, Epoch)>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -49,7 +47,6 @@ impl Writer {
             committed: None,
             question: None,
             last_round: RoundId(0),
-            epoch_jump: None,
         }
     }
 
@@ -236,10 +233,7 @@ impl Writer {
     ) -> Result<Option<(Operation, Call)>, QuorumError> {
         match operation {
             Operation::JournalState => {
-                let epoch = match (next_epoch(promises(tally))?, self.epoch_jump) {
-                    (next, Some((from, to))) if next.0 - 1 == from.0 => to.max(next),
-                    (next, _) => next,
-                };
+                let epoch = next_epoch(promises(tally))?;
                 return Ok(Some((Operation::NewEpoch(epoch), Call::NewEpoch(epoch))));
             }
             Operation::NewEpoch(epoch) => {
