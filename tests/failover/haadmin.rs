@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::path::Path;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use anyhow::{Result, ensure};
 use failover::rpc::{
@@ -12,6 +12,7 @@ use failover::rpc::{
 use hadoop_conf::{Configuration, Environment};
 use hadoop_ipc::server::Server;
 use hadoop_security::NoGroups;
+use parking_lot::Mutex;
 use system_tests::hadoop::{HdfsClient, Site};
 use system_tests::process::WorkDir;
 
@@ -34,8 +35,8 @@ impl ControllerCalls for ScriptedController {
     }
 
     fn graceful_failover(&self, _: Requester) -> Done<'_> {
-        *self.failovers.lock().unwrap() += 1;
-        Box::pin(async { self.outcome.lock().unwrap().clone() })
+        *self.failovers.lock() += 1;
+        Box::pin(async { self.outcome.lock().clone() })
     }
 }
 
@@ -50,19 +51,19 @@ fn scenario(root: &Path) -> Result<()> {
 
     let output = client.haadmin(&["-failover", "nn1", "nn2"])?;
     ensure!(output.trim_end().ends_with("successful"), "success: {output}");
-    ensure!(*scripted.failovers.lock().unwrap() == 1, "asked once");
+    ensure!(*scripted.failovers.lock() == 1, "asked once");
 
     let failure = CallFailure::ServiceFailed("nn2 is not currently healthy".to_owned());
-    *scripted.outcome.lock().unwrap() = Err(failure);
+    *scripted.outcome.lock() = Err(failure);
     let output = refusal(&client, &["-failover", "nn1", "nn2"])?;
     ensure!(output.contains("Operation failed: nn2 is not currently healthy"), "failure: {output}");
     ensure!(output.contains("255") || output.contains("-1"), "exit code: {output}");
 
-    let before = *scripted.failovers.lock().unwrap();
+    let before = *scripted.failovers.lock();
     let output = refusal(&client, &["-failover", "nn2", "nn1"])?;
     ensure!(output.contains("Disallowed RPC access from"), "not an administrator: {output}");
     ensure!(output.contains("Not listed in dfs.cluster.administrators"), "{output}");
-    ensure!(*scripted.failovers.lock().unwrap() == before, "the controller heard of it");
+    ensure!(*scripted.failovers.lock() == before, "the controller heard of it");
     Ok(())
 }
 

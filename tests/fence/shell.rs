@@ -1,10 +1,11 @@
 //! `shell(…)` with real bash.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use failover::fence::{FenceReport, FenceTarget, Fencer};
 use failover::settings::FenceOptions;
+use parking_lot::Mutex;
 use tracing::Dispatch;
 use tracing::instrument::WithSubscriber as _;
 
@@ -127,7 +128,7 @@ struct Log(Arc<Mutex<Vec<u8>>>);
 
 impl std::io::Write for Log {
     fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
-        self.0.lock().unwrap().write(bytes)
+        self.0.lock().write(bytes)
     }
 
     fn flush(&mut self) -> std::io::Result<()> {
@@ -146,7 +147,7 @@ async fn fc_099_output_is_logged_by_line_with_the_program() {
     // another test's thread reaches first, and those call sites stay disabled.
     let _second = Dispatch::new(tracing_subscriber::registry());
     run("echo one; echo two; echo three >&2").with_subscriber(subscriber).await;
-    let text = String::from_utf8(log.0.lock().unwrap().clone()).unwrap();
+    let text = String::from_utf8(log.0.lock().clone()).unwrap();
     for (level, line) in [("INFO", "one"), ("INFO", "two"), ("WARN", "three")] {
         let expected = format!("echo …: {line}");
         let found = text.lines().find(|found| found.ends_with(&expected));

@@ -9,10 +9,10 @@ mod trial;
 
 use std::io::{Write, stderr};
 use std::path::Path;
-use std::sync::Mutex;
 use std::{env, fs, thread};
 
 use anyhow::{Result, ensure};
+use parking_lot::Mutex;
 use regex::Regex;
 use system_tests::process::WorkDir;
 
@@ -48,7 +48,7 @@ fn compare_all<S: Subject>(root: &Path) -> Result<()> {
     let mut cases = cases::generate(&trial::discover_files::<S>(&root.join("discovery"))?);
     cases.retain(|case| selected.is_match(&case.name));
     let waiting = Mutex::new(cases.iter().enumerate());
-    let next_case = || waiting.lock().unwrap().next();
+    let next_case = || waiting.lock().next();
     let failed = Mutex::new(Vec::new());
     thread::scope(|scope| {
         for _ in 0..PARALLEL_CASES {
@@ -60,13 +60,13 @@ fn compare_all<S: Subject>(root: &Path) -> Result<()> {
                             S::NAME,
                             case.name
                         ));
-                        failed.lock().unwrap().push(&case.name);
+                        failed.lock().push(&case.name);
                     }
                 }
             });
         }
     });
-    let failed = failed.into_inner().unwrap();
+    let failed = failed.into_inner();
     report(&format!("{}: ran {} cases", S::NAME, cases.len()));
     ensure!(failed.is_empty(), "these cases failed: {failed:#?}");
     Ok(())

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Context, Result};
+use parking_lot::Mutex;
 
 use crate::cluster::{NAMESERVICE, base_site, test_pace};
 use crate::hadoop::{JournalNode, JournalNodeKind, NameNode, Release, Version};
@@ -29,7 +29,7 @@ pub(crate) fn lay_out(
     journalnodes: &[JournalNode],
 ) -> Result<()> {
     static MADE: Mutex<BTreeMap<Version, Formatted>> = Mutex::new(BTreeMap::new());
-    let mut made = MADE.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut made = MADE.lock();
     let formatted = match made.entry(release.hadoop) {
         Entry::Occupied(formatted) => formatted.into_mut(),
         Entry::Vacant(none) => {

@@ -2,11 +2,12 @@
 //! A node that delayed its shutdown would exit after the promotion, and abort the new writer.
 
 use std::fs;
-use std::sync::{Mutex, mpsc};
+use std::sync::mpsc;
 use std::thread::{scope, sleep};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use parking_lot::Mutex;
 use system_tests::cluster::{Cluster, ClusterBuilder};
 use system_tests::hadoop::JournalNode;
 use system_tests::process::{WorkDir, wait_until};

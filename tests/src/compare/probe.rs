@@ -1,7 +1,7 @@
 //! A client that calls every NameNode directly, five times a second. Unlike Hadoop's client it never
 //! backs off, so it measures the cluster and not itself.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
@@ -10,6 +10,7 @@ use failover::rpc::PeerController;
 use hadoop_health::file_system::CLIENT_PROTOCOL;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
 use hadoop_proto::client_protocol::EmptyProto;
+use parking_lot::Mutex;
 use prost::Message;
 use tokio::runtime::Runtime;
 use tokio::time::sleep;
@@ -93,7 +94,7 @@ impl Probe {
     }
 
     pub(super) fn samples(&self) -> Vec<Sample> {
-        self.samples.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.samples.lock().clone()
     }
 }
 
@@ -115,7 +116,7 @@ async fn call_forever(
         }
         let (received, has_succeeded) = (start.elapsed(), result.is_ok());
         let sample = Sample { namenode, is_write, sent, received, has_succeeded };
-        samples.lock().unwrap_or_else(PoisonError::into_inner).push(sample);
+        samples.lock().push(sample);
         sleep(CALL_INTERVAL).await;
     }
 }

@@ -1,10 +1,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, Sender, channel};
-use std::sync::{Mutex, PoisonError};
 use std::thread::{self, Scope};
 
 use anyhow::{Context, Result, anyhow};
+use parking_lot::Mutex;
 use test_support::schedule::Schedule;
 
 use super::{Daemons, Harm, Outcome, Testbed, Verdict, judge};
@@ -31,7 +31,7 @@ pub fn compare(
     pairs: usize,
 ) -> Result<Vec<Comparison>> {
     let queue = Mutex::new(seeds.iter());
-    let next_seed = || queue.lock().unwrap_or_else(PoisonError::into_inner).next();
+    let next_seed = || queue.lock().next();
     let results = thread::scope(|scope| {
         let work = |pair| {
             let clusters = [Daemons::Hadoop, ours].map(|daemons| {

@@ -1,10 +1,11 @@
 use std::net::SocketAddrV4;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail, ensure};
+use parking_lot::Mutex;
 
 use crate::hadoop::state_at;
 
@@ -50,7 +51,7 @@ impl Witness {
         for sampler in self.samplers.drain(..) {
             ensure!(sampler.join().is_ok(), "the witness lost its voice");
         }
-        let spans = self.spans.lock().unwrap_or_else(PoisonError::into_inner);
+        let spans = self.spans.lock();
         ensure!(!spans.is_empty(), "no NameNode was ever seen active");
         if let Some((one, other)) = two_at_once(&spans) {
             let at = |time: Instant| time.duration_since(self.origin);
@@ -92,13 +93,13 @@ fn sample(namenode: usize, http: SocketAddrV4, stop: &AtomicBool, spans: &Mutex<
             Some(span) if is_active => Some(Span { to: asked, ..span }),
             None if is_active => Some(Span { namenode, from: Instant::now(), to: asked }),
             ended => {
-                spans.lock().unwrap_or_else(PoisonError::into_inner).extend(ended);
+                spans.lock().extend(ended);
                 None
             }
         };
         thread::sleep(SAMPLE_INTERVAL);
     }
-    spans.lock().unwrap_or_else(PoisonError::into_inner).extend(open);
+    spans.lock().extend(open);
 }
 
 #[cfg(test)]

@@ -3,9 +3,9 @@ use std::fs;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Context, Result, anyhow};
+use parking_lot::Mutex;
 use rustix::fs::{FlockOperation, flock};
 
 use super::java::class_archive;
@@ -94,7 +94,7 @@ impl ClassPath {
     fn made_for(purpose: Purpose) -> Result<&'static Self> {
         static MADE: Mutex<BTreeMap<Purpose, Result<&'static ClassPath, String>>> =
             Mutex::new(BTreeMap::new());
-        let mut made = MADE.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut made = MADE.lock();
         let made = made.entry(purpose).or_insert_with(|| {
             let made = Self::materialise(purpose).map_err(|error| format!("{error:#}"))?;
             Ok(Box::leak(Box::new(made)))

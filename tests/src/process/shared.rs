@@ -5,12 +5,13 @@ use std::ops::Range;
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::mpsc::channel;
-use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 
 use anyhow::{Context, Result, bail};
+use parking_lot::Mutex;
 use rustix::fs::{FlockOperation, flock};
 
 use super::target_dir;
@@ -37,7 +38,7 @@ impl<T: Send + Sync + 'static> Shared<T> {
         serves: impl FnOnce(&T) -> bool,
         start: impl FnOnce(&Path) -> Result<T> + Send + 'static,
     ) -> Result<Arc<T>> {
-        let mut running = self.running.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut running = self.running.lock();
         if let Some(there) = running.as_ref().filter(|there| serves(there)) {
             return Ok(there.clone());
         }

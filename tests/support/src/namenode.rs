@@ -1,7 +1,7 @@
 //! A fake NameNode that records its calls, and that fails or hangs on demand.
 
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -11,6 +11,7 @@ use hadoop_ipc::server::{
 };
 use hadoop_proto::Message;
 use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};
+use parking_lot::Mutex;
 use tokio::net::TcpSocket;
 use tokio::task::JoinHandle;
 
@@ -66,7 +67,7 @@ impl FakeNameNode {
     /// Starts an active NameNode on a free port.
     pub async fn active() -> Self {
         let namenode = Self::standby().await;
-        namenode.service.0.lock().unwrap().roles = vec![HaServiceStateProto::Active];
+        namenode.service.0.lock().roles = vec![HaServiceStateProto::Active];
         namenode
     }
 
@@ -85,22 +86,22 @@ impl FakeNameNode {
 
     /// Sets how the NameNode responds to all later calls.
     pub fn answer(&self, answer: Answer) {
-        self.service.0.lock().unwrap().answer = answer;
+        self.service.0.lock().answer = answer;
     }
 
     /// Whether the NameNode is active.
     pub fn is_active(&self) -> bool {
-        self.service.0.lock().unwrap().role() == HaServiceStateProto::Active
+        self.service.0.lock().role() == HaServiceStateProto::Active
     }
 
     /// Returns the initial role, followed by the target of each transition.
     pub fn roles(&self) -> Vec<HaServiceStateProto> {
-        self.service.0.lock().unwrap().roles.clone()
+        self.service.0.lock().roles.clone()
     }
 
     /// Returns the method and the request of each call so far.
     pub fn calls(&self) -> Vec<(String, Bytes)> {
-        self.service.0.lock().unwrap().calls.clone()
+        self.service.0.lock().calls.clone()
     }
 
     /// Simulates a crash of the NameNode, which closes its sockets. Returns its address, at
@@ -133,7 +134,7 @@ impl Protocol for Service {
     }
 
     fn call(self: Arc<Self>, call: Call) -> BoxFuture<'static, Result<Bytes, CallError>> {
-        let mut state = self.0.lock().unwrap();
+        let mut state = self.0.lock();
         state.calls.push((call.method.clone(), call.request.clone()));
         let throw = |class, message| Err(RpcException::new(class, message).into());
         let response = match (state.answer, call.method.as_str()) {

@@ -1,7 +1,7 @@
 use std::io::{BufReader, ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, thread};
 
@@ -13,6 +13,7 @@ use hadoop_proto::common::{RequestHeaderProto, RpcRequestHeaderProto, RpcRespons
 use hadoop_proto::qjournal::{
     GetEditLogManifestResponseProto, GetJournalStateResponseProto, IsFormattedResponseProto,
 };
+use parking_lot::Mutex;
 use rustix::thread::gettid;
 
 use super::machine::cpu_of_thread;
@@ -119,7 +120,7 @@ impl BareServer {
                 let known = known.clone();
                 thread::spawn(move || {
                     let own = gettid().as_raw_nonzero().get();
-                    known.lock().unwrap_or_else(PoisonError::into_inner).push(own);
+                    known.lock().push(own);
                     if let Err(error) = serve(socket, file.as_deref()) {
                         eprintln!("bare server: {error:#}");
                     }
@@ -136,7 +137,7 @@ impl BareServer {
 
     /// Returns the CPU time since the start, excluding closed connections.
     pub fn cpu(&self) -> Duration {
-        let threads = self.threads.lock().unwrap_or_else(PoisonError::into_inner);
+        let threads = self.threads.lock();
         threads
             .iter()
             .map(|thread| cpu_of_thread(Path::new(&format!("/proc/self/task/{thread}"))))

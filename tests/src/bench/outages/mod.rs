@@ -8,11 +8,12 @@ mod report;
 mod run;
 mod setup;
 
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::thread::{self, sleep};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use parking_lot::Mutex;
 
 use crate::hadoop::Release;
 use crate::process::WorkDir;
@@ -50,7 +51,7 @@ pub fn measure(release: Release, setups: &[Setup], outages: &[Outage]) -> Vec<Re
     let lists = lists.iter().filter(|list| !list.is_empty());
     let lanes = lists.flat_map(|list| setups.iter().map(move |setup| (*setup, list)));
     let (results, machine) = (Mutex::new(Vec::new()), Mutex::new(()));
-    let record = |result| results.lock().unwrap_or_else(PoisonError::into_inner).push(result);
+    let record = |result| results.lock().push(result);
     thread::scope(|scope| {
         let phases = [Phase::default(), Phase::default()];
         for ((setup, list), index) in lanes.zip(0..) {
@@ -81,5 +82,5 @@ pub fn measure(release: Release, setups: &[Setup], outages: &[Outage]) -> Vec<Re
             });
         }
     });
-    results.into_inner().unwrap_or_else(PoisonError::into_inner)
+    results.into_inner()
 }
