@@ -55,7 +55,7 @@ each-crate:
 # Also runs the crates' tests that `cargo test` ignores because they need root or a KDC.
 parts:
 	$(CARGO) test $(CRATES) --test processes --test fence --test fuzz --test kerberos --quiet
-	$(CARGO) test $(CRATES) --lib --quiet -- --ignored lab:: ha::host_faults:: kdc_starts
+	$(CARGO) test $(CRATES) --lib --quiet -- --ignored lab:: namespaces::host_faults:: kdc_starts
 	$(CARGO) test $(CRATES) --test rpc --quiet -- --ignored
 
 packages:

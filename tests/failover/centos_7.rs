@@ -5,8 +5,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use system_tests::cluster::Load;
-use system_tests::ha::{NAMENODES, UserHosts, UserProcess};
+use system_tests::cluster::{Load, NAMENODES, UserHosts, UserProcess};
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::{JournalNodeKind, Site};
 use system_tests::process::{WorkDir, wait_until};

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use rustix::process::{Signal, kill_process_group};
-use system_tests::ha::HaCluster;
+use system_tests::cluster::HaCluster;
 use system_tests::hadoop::{
     FailoverControllerKind, HdfsClient, NameNode, Release, http_body, install_hadoop, write_log4j,
     zookeeper,

@@ -8,8 +8,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use hadoop_health::overview::{JournalNodeState, Nameservice, Overview};
-use system_tests::cluster::Load;
-use system_tests::ha::HaCluster;
+use system_tests::cluster::{HaCluster, Load};
 use system_tests::hadoop::FailoverControllerKind::{self, Java, Rust};
 use system_tests::hadoop::{
     FENCE_BY_COMMAND, FailoverController, JournalNode, JournalNodeKind, KeyStores, NameNode,

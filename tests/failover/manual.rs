@@ -7,7 +7,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use system_tests::ha::UserHosts;
+use system_tests::cluster::UserHosts;
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::{JournalNodeKind, Site};
 use system_tests::process::{Daemon, WorkDir, wait_until};

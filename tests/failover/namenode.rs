@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use hadoop_proto::common::HaServiceStateProto;
-use system_tests::ha::ElectorZnodes;
+use system_tests::cluster::ElectorZnodes;
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::{FailoverController, FailoverControllerKind, Site};
 use system_tests::process::wait_until;

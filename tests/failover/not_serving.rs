@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use rustix::process::Signal;
-use system_tests::ha::{HaBuilder, HaCluster};
+use system_tests::cluster::{HaBuilder, HaCluster};
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::http_body;
 use system_tests::process::{Daemon, Launcher, PortLease, WorkDir, wait_until};

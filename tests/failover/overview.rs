@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
-use system_tests::ha::HaCluster;
+use system_tests::cluster::HaCluster;
 use system_tests::process::WorkDir;
 
 use crate::kinds::rust;

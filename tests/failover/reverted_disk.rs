@@ -9,7 +9,7 @@ use anyhow::{Result, ensure};
 use hadoop_conf::HostPort;
 use hadoop_health::file_system::FileSystemClient;
 use hadoop_ipc::client::{ClientError, Identity};
-use system_tests::ha::{JournalDisk, UserHosts, UserProcess};
+use system_tests::cluster::{JournalDisk, UserHosts, UserProcess};
 use system_tests::hadoop::{FailoverControllerKind, JournalNodeKind, Site};
 use system_tests::inspect::JournalDir;
 use system_tests::lab::{Lab, PacketFilter};

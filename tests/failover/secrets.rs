@@ -15,7 +15,7 @@ use hadoop_health::poll_error::is_access_denied;
 use hadoop_ipc::client::{Client, ClientOptions, Identity, Target};
 use hadoop_proto::JsonProto;
 use regex::Regex;
-use system_tests::ha::HaCluster;
+use system_tests::cluster::HaCluster;
 use system_tests::hadoop::{http_body, java};
 use system_tests::process::{Launcher, WorkDir, built_binary, released_binary, wait_until};
 

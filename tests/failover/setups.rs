@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
-use system_tests::ha::HaCluster;
+use system_tests::cluster::HaCluster;
 use system_tests::hadoop::FailoverControllerKind::{Java, Rust};
 use system_tests::hadoop::{Release, Version, http_body};
 use system_tests::process::{WorkDir, wait_until};

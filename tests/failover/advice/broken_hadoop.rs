@@ -8,7 +8,7 @@ use hadoop_health::model::Verdict;
 use rand::SeedableRng;
 use rand::seq::SliceRandom;
 use rand_chacha::ChaCha8Rng;
-use system_tests::ha::{JournalDisk, NAMENODES, QUORUM, UserProcess};
+use system_tests::cluster::{JournalDisk, NAMENODES, QUORUM, UserProcess};
 use system_tests::hadoop::java;
 use system_tests::process::{WorkDir, run_to_end};
 

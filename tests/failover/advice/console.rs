@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::Value;
-use system_tests::ha::{JournalDisk, NAMENODES, QUORUM, Restart, UserHosts, UserProcess};
+use system_tests::cluster::{JournalDisk, NAMENODES, QUORUM, Restart, UserHosts, UserProcess};
 use system_tests::hadoop::{Release, Site};
 use system_tests::process::{built_binary, wait_until};
 use system_tests::quickstart::Commands;

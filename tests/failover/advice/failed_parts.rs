@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::unix::fs::PermissionsExt;
 
 use anyhow::{Context, Result, ensure};
-use system_tests::ha::{QUORUM, UserProcess};
+use system_tests::cluster::{QUORUM, UserProcess};
 use system_tests::hadoop::http_body;
 use system_tests::process::{WorkDir, wait_until};
 

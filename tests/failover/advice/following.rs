@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use serde_json::Value;
-use system_tests::ha::UserHosts;
+use system_tests::cluster::UserHosts;
 use system_tests::hadoop::{FailoverControllerKind, JournalNodeKind, Site};
 use system_tests::lab::PacketFilter;
 use system_tests::process::{WorkDir, wait_until};
@@ -46,7 +46,7 @@ fn verdict(hosts: &UserHosts) -> Result<Value> {
 fn notice_without_cause(root: &Path, journalnodes: JournalNodeKind) -> Result<()> {
     let hosts = start(root, &Site::new(), FailoverControllerKind::Java, journalnodes)?;
     let mut filter = PacketFilter::default();
-    for node in system_tests::ha::QUORUM {
+    for node in system_tests::cluster::QUORUM {
         filter.reject_packets(hosts.lab.host("nn02")?, hosts.lab.host(node)?, Some(8480))?;
     }
     let found = wait_until("the alarm", DETECTION_TIMEOUT, || {

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
-use system_tests::ha::{QUORUM, UserProcess};
+use system_tests::cluster::{QUORUM, UserProcess};
 use system_tests::hadoop::{Release, Version, java};
 use system_tests::process::{WorkDir, run_to_end, wait_until};
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use system_tests::ha::{NAMENODES, QUORUM};
+use system_tests::cluster::{NAMENODES, QUORUM};
 use system_tests::process::WorkDir;
 
 use super::console::{Console, RESTART, START, STOP, WAIT_TIMEOUT};

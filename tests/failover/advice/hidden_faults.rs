@@ -3,7 +3,7 @@
 use std::fs;
 
 use anyhow::{Result, ensure};
-use system_tests::ha::{JournalDisk, NAMENODES, QUORUM};
+use system_tests::cluster::{JournalDisk, NAMENODES, QUORUM};
 use system_tests::process::WorkDir;
 
 use super::console::{Console, RESTART, SHARED_EDITS, STOP, with_small_write};

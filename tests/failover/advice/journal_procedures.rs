@@ -1,7 +1,7 @@
 //! The procedures that change the JournalNodes or the journal.
 
 use anyhow::{Context, Result, ensure};
-use system_tests::ha::{NAMENODES, QUORUM, UserProcess};
+use system_tests::cluster::{NAMENODES, QUORUM, UserProcess};
 use system_tests::hadoop::JournalNodeKind;
 use system_tests::process::WorkDir;
 

@@ -8,7 +8,7 @@ use hadoop_health::model::{
     SelfFencing, SyncState, Verdict,
 };
 use hadoop_health::overview::Overview;
-use system_tests::ha::{NAMENODES, QUORUM};
+use system_tests::cluster::{NAMENODES, QUORUM};
 
 use super::faults::{Fault, sequences};
 use super::operator::{Action, Cluster, follow_advice};

@@ -1,7 +1,7 @@
 //! The procedures that change the NameNodes, their controllers or ZooKeeper.
 
 use anyhow::Result;
-use system_tests::ha::{NAMENODES, QUORUM};
+use system_tests::cluster::{NAMENODES, QUORUM};
 use system_tests::hadoop::{FailoverControllerKind, JournalNodeKind};
 use system_tests::process::WorkDir;
 

@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
-use system_tests::ha::{NAMENODES, QUORUM, UserProcess};
+use system_tests::cluster::{NAMENODES, QUORUM, UserProcess};
 use system_tests::hadoop::{FailoverControllerKind, java};
 use system_tests::process::{WorkDir, run_to_end, wait_until};
 

@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 use system_tests::chaos::{Answer, Clients};
-use system_tests::ha::{QUORUM, UserProcess};
+use system_tests::cluster::{QUORUM, UserProcess};
 use system_tests::process::WorkDir;
 
 use super::console::Console;

@@ -3,7 +3,7 @@
 use std::fs;
 
 use anyhow::{Result, ensure};
-use system_tests::ha::QUORUM;
+use system_tests::cluster::QUORUM;
 use system_tests::process::{WorkDir, wait_until};
 
 use super::console::{Console, WAIT_TIMEOUT};

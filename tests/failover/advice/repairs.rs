@@ -1,7 +1,7 @@
 //! The procedures of docs/recovery.md to which `zkfc-rs status` refers.
 
 use anyhow::{Context, Result};
-use system_tests::ha::{NAMENODES, QUORUM};
+use system_tests::cluster::{NAMENODES, QUORUM};
 
 use super::console::{Console, START};
 

@@ -2,7 +2,7 @@
 //! rules enumerate such states.
 
 use anyhow::{Context, Result, ensure};
-use system_tests::ha::{NAMENODES, QUORUM, UserProcess};
+use system_tests::cluster::{NAMENODES, QUORUM, UserProcess};
 use system_tests::process::{WorkDir, wait_until};
 
 use super::console::{Console, WAIT_TIMEOUT};

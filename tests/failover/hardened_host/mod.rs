@@ -11,8 +11,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use rustix::process::Signal;
-use system_tests::cluster::Load;
-use system_tests::ha::{NAMENODES, QUORUM, Restart, UserHosts, UserProcess};
+use system_tests::cluster::{Load, NAMENODES, QUORUM, Restart, UserHosts, UserProcess};
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::Site;
 use system_tests::lab::{Lab, LabHost};

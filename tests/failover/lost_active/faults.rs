@@ -6,8 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use rustix::process::Signal;
-use system_tests::cluster::Load;
-use system_tests::ha::HaCluster;
+use system_tests::cluster::{HaCluster, Load};
 use system_tests::process::{WorkDir, wait_until};
 use system_tests::zookeeper::start_proxy;
 use test_support::proxy::Proxy;

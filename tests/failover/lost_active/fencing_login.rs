@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use system_tests::ha::{NAMENODES, Restart, UserHosts, UserProcess};
+use system_tests::cluster::{NAMENODES, Restart, UserHosts, UserProcess};
 use system_tests::hadoop::{JournalNodeKind, Site};
 use system_tests::lab::PacketFilter;
 use system_tests::process::{WorkDir, wait_until};

@@ -8,8 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use hadoop_health::overview::{JournalNodeState, Overview};
-use system_tests::cluster::Load;
-use system_tests::ha::{JOURNALS, NAMENODES, QUORUM, Restart, UserHosts, UserProcess};
+use system_tests::cluster::{JOURNALS, Load, NAMENODES, QUORUM, Restart, UserHosts, UserProcess};
 use system_tests::hadoop::FailoverControllerKind::{Java, Rust};
 use system_tests::hadoop::{JournalNodeKind, Site, http_body};
 use system_tests::inspect::JournalDir;

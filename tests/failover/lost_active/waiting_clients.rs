@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use failover::tools::doctor::clients::settings_for_daemons;
 use rustix::process::{Pid, Signal, kill_process};
-use system_tests::ha::{QUORUM, UserHosts, UserProcess};
+use system_tests::cluster::{QUORUM, UserHosts, UserProcess};
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::{JournalNodeKind, Release, Site, Version};
 use system_tests::process::{Daemon, WorkDir, built_binary, wait_until};

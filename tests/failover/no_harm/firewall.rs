@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::ensure;
-use system_tests::ha::UserProcess;
+use system_tests::cluster::UserProcess;
 use system_tests::hadoop::Site;
 use system_tests::lab::PacketFilter;
 use system_tests::process::wait_until;

@@ -1,6 +1,6 @@
 //! A JournalNode restarts just after the loss of another JournalNode and the active NameNode.
 
-use system_tests::ha::{UserHosts, UserProcess};
+use system_tests::cluster::{UserHosts, UserProcess};
 use system_tests::hadoop::{FailoverControllerKind, JournalNodeKind, Site};
 use system_tests::inspect::JournalDir;
 use system_tests::process::{WorkDir, wait_until};

@@ -6,8 +6,8 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use rustix::process::Signal;
+use system_tests::cluster::{QUORUM, UserHosts, UserProcess};
 use system_tests::compare::{Daemons, Testbed};
-use system_tests::ha::{QUORUM, UserHosts, UserProcess};
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::{JournalNodeKind, Site};
 use system_tests::lab::PacketFilter;

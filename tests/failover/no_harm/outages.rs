@@ -1,8 +1,8 @@
 //! ZooKeeper and the JournalNodes are down, so the controller suspends its NameNode.
 
 use anyhow::{Result, ensure};
+use system_tests::cluster::{JOURNALS, UserProcess};
 use system_tests::compare::Testbed;
-use system_tests::ha::{JOURNALS, UserProcess};
 use system_tests::hadoop::{FailoverControllerKind, Site};
 use system_tests::process::wait_until;
 use test_support::fault::Fault::{ControllerDown, JournalNodesDown, ZooKeeperDown};

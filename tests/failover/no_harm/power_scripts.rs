@@ -6,8 +6,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
+use system_tests::cluster::{NAMENODES, QUORUM, UserHosts, UserProcess};
 use system_tests::compare::{Outcome, Testbed};
-use system_tests::ha::{NAMENODES, QUORUM, UserHosts, UserProcess};
 use system_tests::hadoop::Site;
 use system_tests::lab::PacketFilter;
 use system_tests::process::wait_until;

@@ -2,8 +2,8 @@
 
 use anyhow::{Context, Result, ensure};
 use rustix::process::Signal;
+use system_tests::cluster::UserProcess;
 use system_tests::compare::Testbed;
-use system_tests::ha::UserProcess;
 use system_tests::lab::PacketFilter;
 use test_support::fault::Fault::{
     ActiveKilled, ControllerDown, JournalNodeDown, JournalNodeFrozen, Partitioned, PowerLoss,

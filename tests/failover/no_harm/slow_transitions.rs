@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use rustix::process::Signal;
+use system_tests::cluster::{HaCluster, UserProcess};
 use system_tests::compare::Testbed;
-use system_tests::ha::{HaCluster, UserProcess};
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::Site;
 use system_tests::process::{Launcher, WorkDir, wait_until};

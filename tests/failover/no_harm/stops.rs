@@ -10,8 +10,8 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use anyhow::{Result, ensure};
 use rustix::process::Signal;
-use system_tests::ha::UserProcess::{Controller, JournalNode, NameNode};
-use system_tests::ha::{JournalDisk, UserHosts};
+use system_tests::cluster::UserProcess::{Controller, JournalNode, NameNode};
+use system_tests::cluster::{JournalDisk, UserHosts};
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::{JournalNodeKind, Site};
 use system_tests::process::{WorkDir, wait_until};

@@ -5,8 +5,8 @@ use std::path::Path;
 
 use anyhow::{Result, ensure};
 use rustix::process::Signal;
+use system_tests::cluster::UserProcess;
 use system_tests::compare::Testbed;
-use system_tests::ha::UserProcess;
 use system_tests::hadoop::Site;
 use system_tests::process::{built_binary, released_binary, wait_until};
 use test_support::fault::Fault::Partitioned;

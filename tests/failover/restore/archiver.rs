@@ -3,7 +3,7 @@
 use std::fs;
 
 use anyhow::{Result, ensure};
-use system_tests::ha::UserProcess;
+use system_tests::cluster::UserProcess;
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::{JournalNodeKind, Release, Site, Version};
 use system_tests::process::{WorkDir, wait_until};

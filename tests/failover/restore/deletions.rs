@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 use hadoop_health::snapshots::snapshot_bug_warning;
-use system_tests::ha::{QUORUM, UserProcess};
+use system_tests::cluster::{QUORUM, UserProcess};
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::{JournalNodeKind, Release, Site};
 use system_tests::process::{WorkDir, wait_until};

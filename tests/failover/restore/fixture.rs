@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use system_tests::ha::{HostClock, NAMENODES, QUORUM, UserHosts, UserProcess};
+use system_tests::cluster::{HostClock, NAMENODES, QUORUM, UserHosts, UserProcess};
 use system_tests::hadoop::FailoverControllerKind::{self, Rust};
 use system_tests::hadoop::{JournalNodeKind, Site, install_hadoop};
 use system_tests::process::{Daemon, built_binary, wait_until};

@@ -4,8 +4,7 @@ use std::fs;
 
 use anyhow::{Context, Result, ensure};
 use hadoop_process::tools::time::{now_ms, utc_with_ms};
-use system_tests::cluster::Load;
-use system_tests::ha::{QUORUM, UserProcess};
+use system_tests::cluster::{Load, QUORUM, UserProcess};
 use system_tests::hadoop::FailoverControllerKind::Java;
 use system_tests::hadoop::{JournalNodeKind, Site};
 use system_tests::object_server::ObjectServer;

@@ -5,7 +5,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use system_tests::ha::UserProcess;
+use system_tests::cluster::UserProcess;
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::{JournalNodeKind, Release, Site, Version};
 use system_tests::process::{WorkDir, wait_until};

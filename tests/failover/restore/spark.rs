@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader};
 use std::process::Stdio;
 
 use anyhow::{Context, ensure};
-use system_tests::ha::UserProcess;
+use system_tests::cluster::UserProcess;
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::{JournalNodeKind, Site, installed_tool, table_formats_class_path};
 use system_tests::process::WorkDir;

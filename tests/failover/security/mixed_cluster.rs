@@ -8,8 +8,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use system_tests::cluster::{Load, NAMESERVICE};
-use system_tests::ha::HaCluster;
+use system_tests::cluster::{HaCluster, Load, NAMESERVICE};
 use system_tests::hadoop::FailoverControllerKind::{Java, Rust};
 use system_tests::hadoop::{
     FENCE_BY_COMMAND, FailoverController, JournalNode, JournalNodeKind, NameNode, Release, Site,

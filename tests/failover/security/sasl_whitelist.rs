@@ -5,8 +5,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
 
 use anyhow::{Result, ensure};
-use system_tests::cluster::NAMESERVICE;
-use system_tests::ha::HaCluster;
+use system_tests::cluster::{HaCluster, NAMESERVICE};
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::{HdfsClient, JournalNodeKind};
 use tokio::io::copy_bidirectional;

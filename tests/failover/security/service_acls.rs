@@ -5,7 +5,7 @@ use std::net::SocketAddrV4;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use system_tests::ha::{HaBuilder, HaCluster};
+use system_tests::cluster::{HaBuilder, HaCluster};
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::process::WorkDir;
 

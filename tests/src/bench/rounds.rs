@@ -12,7 +12,7 @@ use rustix::process::Signal;
 
 use super::stopwatch::Stopwatch;
 use super::{Cost, Figures, Marks, lost_host};
-use crate::ha::{HaCluster, user};
+use crate::cluster::{HaCluster, user};
 use crate::hadoop::FailoverControllerKind;
 
 /// All cases, in the order in which they run.

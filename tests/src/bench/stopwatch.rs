@@ -11,7 +11,7 @@ use failover::types::{NameNodeId, ServiceState};
 use hadoop_ipc::client::Target;
 
 use super::Marks;
-use crate::ha::{ElectorZnodes, user};
+use crate::cluster::{ElectorZnodes, user};
 
 /// The polling interval.
 const POLL_INTERVAL: Duration = Duration::from_millis(1);

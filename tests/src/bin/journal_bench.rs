@@ -10,7 +10,7 @@ use anyhow::{Context, Result, bail, ensure};
 use system_tests::bench::journal::{
     Awake, Bench, Extent, Section, circumstances, json, regressions, table,
 };
-use system_tests::ha::compile_sync_delay;
+use system_tests::cluster::compile_sync_delay;
 use system_tests::process::WorkDir;
 
 const USAGE: &str = "usage: scripts/bench journal [SECTION...] [--quick] [--rounds N] \

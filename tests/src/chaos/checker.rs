@@ -9,7 +9,7 @@ use test_support::schedule::Schedule;
 
 use super::plan::can_expire_lease;
 use super::{Answer, Applied, Operation, Replica};
-use crate::ha::QUORUM;
+use crate::cluster::QUORUM;
 
 /// Checks the responses that clients received, and the contents of the JournalNodes, against the
 /// guarantees. The checker uses only its arguments and does no I/O.

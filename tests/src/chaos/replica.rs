@@ -5,7 +5,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use journalnode_log::editlog::{Record, Records};
 
 use super::{Operation, OperationKind};
-use crate::ha::QUORUM;
+use crate::cluster::QUORUM;
 use crate::inspect::{JournalDir, SegmentFile};
 
 /// One transaction as it is in a file, checksum included.

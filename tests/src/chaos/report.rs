@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use serde::{Deserialize, Serialize};
 
 use super::{Answer, Applied, Checker, Clients, Operation, Replica, Violation, Writing};
-use crate::ha::{JournalDisk, QUORUM};
+use crate::cluster::{JournalDisk, QUORUM};
 use crate::inspect::JournalDir;
 use crate::process::built_binary;
 

@@ -6,8 +6,8 @@ use test_support::schedule::Schedule;
 
 use super::plan::plan;
 use super::{Checker, Clients, Event, Report, judge};
+use crate::cluster::UserHosts;
 use crate::compare::Testbed;
-use crate::ha::UserHosts;
 use crate::hadoop::Site;
 use crate::process::wait_until;
 

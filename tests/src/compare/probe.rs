@@ -15,7 +15,7 @@ use prost::Message;
 use tokio::runtime::Runtime;
 use tokio::time::sleep;
 
-use crate::ha::NAMENODES;
+use crate::cluster::NAMENODES;
 use crate::lab::Lab;
 
 const NAMENODE_PORT: u16 = 8020;

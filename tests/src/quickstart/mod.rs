@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 
-use crate::ha::UserHosts;
+use crate::cluster::UserHosts;
 use crate::hadoop::{install_hadoop, quoted, write_script};
 use crate::lab::LabHost;
 use crate::process::built_binary;

@@ -8,8 +8,7 @@ use failover::settings::STATUS_HTTP_ADDRESS;
 use failover::zookeeper::ledger::FailoverRecord;
 
 use super::{Commands, Front, Timeline};
-use crate::cluster::Load;
-use crate::ha::UserHosts;
+use crate::cluster::{Load, UserHosts};
 use crate::hadoop::{FailoverControllerKind, JournalNodeKind, Site};
 use crate::inspect::JournalDir;
 use crate::process::wait_until;

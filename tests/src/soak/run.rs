@@ -8,7 +8,7 @@ use anyhow::{Context, Result, ensure};
 
 use super::{Figure, Report, Series, Usage};
 use crate::chaos::{Applied, Checker, Clients, Operation, Replica, Totals, Writing, impatient};
-use crate::ha::{NAMENODES, QUORUM, UserHosts, UserProcess};
+use crate::cluster::{NAMENODES, QUORUM, UserHosts, UserProcess};
 use crate::hadoop::{Site, jmx_bean};
 use crate::process::wait_until;
 

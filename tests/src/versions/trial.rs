@@ -6,8 +6,7 @@ use anyhow::{Context, Result, ensure};
 use rustix::process::Signal;
 
 use super::{Row, Take};
-use crate::cluster::{Load, NAMESERVICE};
-use crate::ha::HaCluster;
+use crate::cluster::{HaCluster, Load, NAMESERVICE};
 use crate::hadoop::{FENCE_BY_COMMAND, FailoverControllerKind, JournalNodeKind, Release};
 use crate::inspect::JournalDir;
 use crate::process::wait_until;

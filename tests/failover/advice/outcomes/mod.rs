@@ -15,7 +15,7 @@ use rand::seq::SliceRandom;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
-use system_tests::ha::UserProcess;
+use system_tests::cluster::UserProcess;
 use system_tests::process::{WorkDir, wait_until};
 use testbed::{OPERATOR, Testbed};
 

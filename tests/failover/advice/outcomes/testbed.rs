@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use hadoop_health::model::Verdict;
-use system_tests::ha::{NAMENODES, QUORUM, UserProcess};
+use system_tests::cluster::{NAMENODES, QUORUM, UserProcess};
 use system_tests::process::wait_until;
 
 use super::super::console::{Console, WAIT_TIMEOUT};

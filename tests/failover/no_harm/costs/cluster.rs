@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use system_tests::ha::{NAMENODES, QUORUM, UserHosts};
+use system_tests::cluster::{NAMENODES, QUORUM, UserHosts};
 use system_tests::hadoop::FailoverControllerKind::{self, Java, Rust};
 use system_tests::hadoop::{JournalNodeKind, Site, http_body};
 use system_tests::process::{Daemon, wait_until};

@@ -4,7 +4,7 @@ use std::fs;
 use std::time::Instant;
 
 use anyhow::{Context, Result};
-use system_tests::ha::{NAMENODES, QUORUM, UserProcess};
+use system_tests::cluster::{NAMENODES, QUORUM, UserProcess};
 use system_tests::hadoop::jmx_bean;
 use system_tests::zookeeper::four_letter_word;
 

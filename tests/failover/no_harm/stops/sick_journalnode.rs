@@ -97,7 +97,11 @@ fn the_lock_stays_if_the_namenode_exits_during_a_survey_beside_a_silent_node() {
 }
 
 impl Cluster {
-    fn await_exit(&mut self, host: &str, process: system_tests::ha::UserProcess) -> Result<()> {
+    fn await_exit(
+        &mut self,
+        host: &str,
+        process: system_tests::cluster::UserProcess,
+    ) -> Result<()> {
         wait_until("a process to exit", WAIT_TIMEOUT, || {
             Ok((!self.0.is_running(host, process)?).then_some(()))
         })

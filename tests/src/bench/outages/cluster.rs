@@ -13,7 +13,7 @@ use anyhow::{Context, Result};
 use failover::tools::doctor::clients::recommended_settings;
 
 use super::Setup;
-use crate::ha::{NAMENODES, QUORUM, UserHosts, UserProcess, ZOOKEEPERS};
+use crate::cluster::{NAMENODES, QUORUM, UserHosts, UserProcess, ZOOKEEPERS};
 use crate::hadoop::{HdfsClient, Release, Site, jmx_bean};
 use crate::process::{Daemon, built_binary};
 use crate::ssh::KeyKind;

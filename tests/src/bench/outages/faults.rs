@@ -7,8 +7,8 @@ use anyhow::Result;
 use rustix::process::Signal;
 
 use super::cluster::SupervisedCluster;
-use crate::ha::UserProcess::{Controller, JournalNode, NameNode, ZooKeeper};
-use crate::ha::{NAMENODES, QUORUM};
+use crate::cluster::UserProcess::{Controller, JournalNode, NameNode, ZooKeeper};
+use crate::cluster::{NAMENODES, QUORUM};
 use crate::lab::PacketFilter;
 
 const ACTIVE: &str = NAMENODES[0];

@@ -11,7 +11,7 @@ use super::probe::{self, Waits};
 use super::{Outage, Setup};
 use crate::bench::START_TIMEOUT;
 use crate::bench::rounds::SETTLE;
-use crate::ha::{NAMENODES, UserProcess};
+use crate::cluster::{NAMENODES, UserProcess};
 use crate::process::wait_until;
 
 /// How long after the end of a fault the operator lets clients wait for a running NameNode.

@@ -13,8 +13,8 @@ use test_support::fencing::Fencing;
 use test_support::schedule::{Schedule, TimedFault};
 
 use super::Testbed;
+use crate::cluster::{NAMENODES, QUORUM, UserProcess, ZOOKEEPER_PORT, ZOOKEEPERS, ZooKeeperDisk};
 use crate::compare::probe::Probe;
-use crate::ha::{NAMENODES, QUORUM, UserProcess, ZOOKEEPER_PORT, ZOOKEEPERS, ZooKeeperDisk};
 use crate::hadoop::FailoverControllerKind;
 use crate::lab::PacketFilter;
 use crate::process::{Daemon, Launcher};

@@ -7,7 +7,7 @@ use rustix::process::Signal;
 use test_support::fault::{Fault, Host, Jump, MachineFault};
 
 use super::Testbed;
-use crate::ha::{HostClock, JournalDisk, QUORUM, Restart, UserProcess};
+use crate::cluster::{HostClock, JournalDisk, QUORUM, Restart, UserProcess};
 use crate::hadoop::JournalNodeKind;
 use crate::lab::{LabHost, PacketFilter};
 use crate::process::wait_until;

@@ -19,7 +19,7 @@ use self::operator::OperatorModes;
 use super::Outcome;
 use super::judge::gaps;
 use super::probe::Probe;
-use crate::ha::{NAMENODES, QUORUM, UserHosts, UserProcess, ZOOKEEPERS};
+use crate::cluster::{NAMENODES, QUORUM, UserHosts, UserProcess, ZOOKEEPERS};
 use crate::hadoop::{FailoverControllerKind, JournalNodeKind, Site};
 use crate::process::{Launcher, wait_until};
 use crate::ssh::KeyKind;

@@ -7,7 +7,7 @@ use anyhow::Result;
 use test_support::fault::{Fault, Role};
 
 use super::{Daemons, Testbed};
-use crate::ha::UserProcess;
+use crate::cluster::UserProcess;
 use crate::hadoop::java;
 use crate::process::{Daemon, built_binary};
 

@@ -4,7 +4,7 @@ use anyhow::Result;
 use test_support::fault::Fault;
 
 use super::Testbed;
-use crate::ha::{NAMENODES, QUORUM, UserProcess, ZOOKEEPERS};
+use crate::cluster::{NAMENODES, QUORUM, UserProcess, ZOOKEEPERS};
 use crate::hadoop::FailoverControllerKind;
 
 const NAMESERVICE: &str = "nsd1907";

@@ -6,7 +6,8 @@ use std::{fmt, fs};
 use anyhow::{Context, Result};
 use rustix::process::{Pid, Signal};
 
-use super::{ElectorZnodes, QUORUM, UserHosts};
+use super::{QUORUM, UserHosts};
+use crate::cluster::ElectorZnodes;
 use crate::hadoop::{FailoverControllerKind, http_body};
 use crate::process::{Daemon, wait_until};
 

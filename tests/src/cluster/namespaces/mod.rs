@@ -1,3 +1,12 @@
+mod host_faults;
+mod processes;
+mod slow_disk;
+
+pub use host_faults::{HostClock, JournalDisk};
+pub use processes::{Restart, UserProcess};
+pub(crate) use slow_disk::ZooKeeperDisk;
+pub use slow_disk::compile_sync_delay;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::net::SocketAddrV4;
@@ -10,7 +19,6 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use rustix::process::Pid;
 
-use super::{HostClock, JournalDisk, ZooKeeperDisk};
 use crate::hadoop::FailoverControllerKind::Rust;
 use crate::hadoop::{
     FailoverControllerKind, HdfsClient, JournalNodeKind, NameNode, Site, java, write_log4j,
@@ -441,9 +449,9 @@ fn zookeeper_role(lab: &Lab, name: &str) -> Result<String> {
     lab.host("client")?.inside(|| mode(address))
 }
 
-const CORE_SITE: &str = include_str!("../../compat/data/seed/core-site.xml");
+const CORE_SITE: &str = include_str!("../../../compat/data/seed/core-site.xml");
 
-const HDFS_SITE: &str = include_str!("../../compat/data/seed/hdfs-site.xml");
+const HDFS_SITE: &str = include_str!("../../../compat/data/seed/hdfs-site.xml");
 
 /// The file in `/root/.ssh` that `hdfs-site.xml` names.
 const CONTROLLERS_KEY: &str = "id_rsa";

@@ -1,5 +1,17 @@
 //! A nameservice with two NameNodes of Hadoop and three JournalNodes of either kind on loopback.
 
+mod build;
+mod coordination;
+mod failover;
+mod formatted;
+mod witness;
+
+pub(crate) use build::user;
+pub use build::{HaBuilder, Realm};
+pub use coordination::{Coordination, ElectorZnodes};
+pub use failover::HaCluster;
+pub use witness::Witness;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -9,7 +21,6 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use test_support::proxy::Proxy;
 
-use crate::formatted;
 use crate::hadoop::{
     HdfsClient, JournalNode, JournalNodeKind, NameNode, Release, Site, add_tickets,
 };

@@ -1,0 +1,7 @@
+//! Real clusters.
+
+mod loopback;
+mod namespaces;
+
+pub use loopback::*;
+pub use namespaces::*;
