@@ -6,8 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use system_tests::cluster::{Load, NAMENODES, UserHosts, UserProcess};
-use system_tests::hadoop::FailoverControllerKind::Rust;
-use system_tests::hadoop::{JournalNodeKind, Site};
+use system_tests::hadoop::Site;
 use system_tests::process::{WorkDir, wait_until};
 use system_tests::ssh::KeyKind;
 
@@ -24,9 +23,12 @@ fn the_users_cluster_fails_over_after_a_kill_and_a_power_loss() {
 }
 
 fn scenario(root: &Path) -> Result<()> {
-    let mut hosts =
-        UserHosts::create_with_default_ticks(root, KeyKind::RsaPem, &Site::with_self_fencing())?;
-    hosts.format_and_start([Rust, Rust], JournalNodeKind::Rust, &[])?;
+    let mut hosts = UserHosts::builder(root)
+        .with_default_ticks()
+        .ssh_key(KeyKind::RsaPem)
+        .set_all(&Site::with_self_fencing())
+        .build()?;
+    hosts.bring_up()?;
     hosts.start_datanode("node1")?;
     for name in NAMENODES {
         ensure_old_glibc(&mut hosts, name, UserProcess::Controller)?;

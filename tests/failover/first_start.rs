@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use rustix::process::{Signal, kill_process_group};
-use system_tests::cluster::HaCluster;
+use system_tests::cluster::Cluster;
 use system_tests::hadoop::{
     FailoverControllerKind, HdfsClient, NameNode, Release, http_body, install_hadoop, write_log4j,
     zookeeper,
@@ -83,7 +83,7 @@ fn every_order_leads_to_one_namespace() {
 #[ignore = "starts seven JVMs in turn: scripts/scenario failover failed_download -- --ignored"]
 fn a_failed_download_during_an_upgrade_is_an_error_and_can_be_repeated() {
     WorkDir::run("failover.first_start.upgrade", |root| {
-        let mut cluster = HaCluster::builder(root, &rust()).build()?;
+        let mut cluster = Cluster::builder(root).controllers(rust()).build()?;
         cluster.start_namenodes()?;
         cluster.namenodes.iter_mut().try_for_each(NameNode::kill)?;
         cluster.namenodes[0].start(&["-upgrade"])?;

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use hadoop_health::overview::{JournalNodeState, Nameservice, Overview};
-use system_tests::cluster::{HaCluster, Load};
+use system_tests::cluster::{Cluster, Load};
 use system_tests::hadoop::FailoverControllerKind::{self, Java, Rust};
 use system_tests::hadoop::{
     FENCE_BY_COMMAND, FailoverController, JournalNode, JournalNodeKind, KeyStores, NameNode,
@@ -22,8 +22,9 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 fn each_migration_step_works_and_can_be_rolled_back() {
     WorkDir::run("failover.ladder", |root| {
         let [nn1, nn2] = [PortLease::take()?, PortLease::take()?];
-        let mut cluster = HaCluster::builder(root, &[Java, Java])
-            .journalnodes(JournalNodeKind::Java)
+        let mut cluster = Cluster::builder(root)
+            .controllers([Java, Java])
+            .journalnodes([JournalNodeKind::Java; 3])
             .set("dfs.ha.fencing.methods", FENCE_BY_COMMAND)
             .set("dfs.http.policy", "HTTPS_ONLY")
             .set("dfs.namenode.https-address.ns1.nn1", nn1.address())
@@ -32,7 +33,7 @@ fn each_migration_step_works_and_can_be_rolled_back() {
             .build()?;
         serve_https(root, &cluster)?;
         cluster.bring_up()?;
-        let load = cluster.start_load("ladder")?;
+        let load = cluster.start_and_await_load("ladder")?;
         let page = PortLease::take()?;
         let _observer = observe(root, &cluster, page.address())?;
         await_seen(page.address(), "nn1 is active.", |seen| {
@@ -76,14 +77,14 @@ fn each_migration_step_works_and_can_be_rolled_back() {
 }
 
 /// Replaces the JournalNodes one by one, and rolls the edit log after each. nn2 must be active.
-fn replace_journalnodes(cluster: &mut HaCluster, load: &Load, kind: JournalNodeKind) -> Result<()> {
+fn replace_journalnodes(cluster: &mut Cluster, load: &Load, kind: JournalNodeKind) -> Result<()> {
     for index in 0..cluster.journalnodes.len() {
         let node = &mut cluster.journalnodes[index];
         node.terminate()?;
         node.become_kind(kind);
         node.start()?;
         load.await_more(20)?;
-        cluster.roll(1)?;
+        cluster.roll_at(1)?;
         cluster.await_all_in_sync()?;
     }
     Ok(())
@@ -91,7 +92,7 @@ fn replace_journalnodes(cluster: &mut HaCluster, load: &Load, kind: JournalNodeK
 
 /// Replaces the standby's controller, fails over, and then replaces the other controller.
 fn replace_controllers(
-    cluster: &mut HaCluster,
+    cluster: &mut Cluster,
     active: usize,
     kind: FailoverControllerKind,
 ) -> Result<()> {
@@ -105,12 +106,12 @@ fn replace_controllers(
     replace(&mut cluster.controllers[active])
 }
 
-fn fail_over(cluster: &HaCluster, to: usize) -> Result<()> {
+fn fail_over(cluster: &Cluster, to: usize) -> Result<()> {
     cluster.client()?.fail_over(cluster.namenodes[1 - to].id(), cluster.namenodes[to].id())?;
     cluster.await_active(to)
 }
 
-fn ensure_status_mentions_unrecorded_failovers(cluster: &HaCluster) -> Result<()> {
+fn ensure_status_mentions_unrecorded_failovers(cluster: &Cluster) -> Result<()> {
     wait_until("the note on the last failover", WAIT_TIMEOUT, || {
         let mut tool = Rust.command(&Launcher::here(), &cluster.controllers[0].conf_dir())?;
         let status = String::from_utf8(tool.arg("status").output()?.stdout)?;
@@ -119,7 +120,7 @@ fn ensure_status_mentions_unrecorded_failovers(cluster: &HaCluster) -> Result<()
     })
 }
 
-fn ensure_journalnode_shows_lag(cluster: &HaCluster) -> Result<()> {
+fn ensure_journalnode_shows_lag(cluster: &Cluster) -> Result<()> {
     let url = format!("https://{}/overview.json", cluster.journalnodes[0].http_address());
     wait_until("the standby's lag", WAIT_TIMEOUT, || {
         let page = Command::new("curl")
@@ -131,7 +132,7 @@ fn ensure_journalnode_shows_lag(cluster: &HaCluster) -> Result<()> {
 }
 
 /// Gives each daemon a keystore, and a truststore for the other daemons.
-fn serve_https(root: &Path, cluster: &HaCluster) -> Result<()> {
+fn serve_https(root: &Path, cluster: &Cluster) -> Result<()> {
     let stores = KeyStores::make(root)?;
     serve_both(cluster)?;
     let namenodes = cluster.namenodes.iter().map(NameNode::conf_dir);
@@ -142,13 +143,13 @@ fn serve_https(root: &Path, cluster: &HaCluster) -> Result<()> {
 }
 
 /// Configures the NameNodes to also serve HTTP, which the tests use.
-fn serve_both(cluster: &HaCluster) -> Result<()> {
+fn serve_both(cluster: &Cluster) -> Result<()> {
     let mut site = cluster.site().clone();
     site.set("dfs.http.policy", "HTTP_AND_HTTPS");
     cluster.namenodes.iter().try_for_each(|namenode| namenode.configure(&site))
 }
 
-fn observe(root: &Path, cluster: &HaCluster, page: SocketAddrV4) -> Result<Daemon> {
+fn observe(root: &Path, cluster: &Cluster, page: SocketAddrV4) -> Result<Daemon> {
     let mut command = Rust.command(&Launcher::default(), &cluster.controllers[0].conf_dir())?;
     command.env("HADOOP_USER_NAME", "alice").args(["observe", "--listen", &page.to_string()]);
     Daemon::spawn("observer", command, &root.join("observer.log"))
@@ -172,8 +173,8 @@ fn await_seen(
 /// Pauses automatic failover. A planned failover still works. After the active NameNode is killed,
 /// no standby takes over, and the page, `status`, the metrics and `/ready` all report that. The
 /// outage is measured from the kill, not from the end of the pause.
-fn under_a_pause(cluster: &mut HaCluster, page: SocketAddrV4) -> Result<()> {
-    let tool = |cluster: &HaCluster, arguments: &[&str]| {
+fn under_a_pause(cluster: &mut Cluster, page: SocketAddrV4) -> Result<()> {
+    let tool = |cluster: &Cluster, arguments: &[&str]| {
         Ok::<_, anyhow::Error>(cluster.controllers[0].run(arguments)?.code())
     };
     ensure!(tool(cluster, &["pause", "--reason", "new disks"])? == Some(0));

@@ -8,8 +8,6 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use system_tests::cluster::UserHosts;
-use system_tests::hadoop::FailoverControllerKind::Rust;
-use system_tests::hadoop::{JournalNodeKind, Site};
 use system_tests::process::{Daemon, WorkDir, wait_until};
 use system_tests::quickstart::Commands;
 use system_tests::ssh::KeyKind;
@@ -24,8 +22,8 @@ fn every_command_in_the_manual_runs() {
 }
 
 fn scenario(root: &Path) -> Result<()> {
-    let mut hosts = UserHosts::create(root, KeyKind::RsaOpenSsh, &Site::new())?;
-    hosts.format_and_start([Rust, Rust], JournalNodeKind::Rust, &[])?;
+    let mut hosts = UserHosts::builder(root).ssh_key(KeyKind::RsaOpenSsh).build()?;
+    hosts.bring_up()?;
     // The standby's controller joins the election some time after its NameNode has started.
     wait_until("a healthy cluster", BLOCK_TIMEOUT, || hosts.tool("client", &["status"]).map(Some))?;
     Commands::write(root, &hosts)?;

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use rustix::process::Signal;
-use system_tests::cluster::{HaBuilder, HaCluster};
+use system_tests::cluster::{Cluster, ClusterBuilder, Loopback};
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::http_body;
 use system_tests::process::{Daemon, Launcher, PortLease, WorkDir, wait_until};
@@ -91,8 +91,9 @@ fn an_overloaded_namenode_is_no_outage() {
 }
 
 /// Restores Hadoop's defaults for the periods that decide when a stall is noticed.
-fn builder_with_stall_plugin(root: &Path) -> HaBuilder {
-    HaCluster::builder(root, &rust())
+fn builder_with_stall_plugin(root: &Path) -> ClusterBuilder<Loopback> {
+    Cluster::builder(root)
+        .controllers(rust())
         .set("dfs.namenode.plugins", "StallPlugin")
         .set("dfs.ha.log-roll.period", 120)
         .set("ha.health-monitor.rpc-timeout.ms", 45_000)
@@ -124,7 +125,7 @@ fn await_slow_active(exporter: SocketAddrV4) -> Result<()> {
     Ok(())
 }
 
-fn stall(cluster: &HaCluster, trigger: &str, sign: &str) -> Result<()> {
+fn stall(cluster: &Cluster, trigger: &str, sign: &str) -> Result<()> {
     let (trigger, begun) =
         (cluster.namenodes[0].name_dir().with_file_name(trigger), Instant::now());
     fs::write(&trigger, "")?;
@@ -142,7 +143,7 @@ fn stall(cluster: &HaCluster, trigger: &str, sign: &str) -> Result<()> {
 }
 
 /// Runs `status` as an ordinary user until it has this exit code and prints this text.
-fn await_status(cluster: &HaCluster, exit_code: i32, text: &str) -> Result<String> {
+fn await_status(cluster: &Cluster, exit_code: i32, text: &str) -> Result<String> {
     let printed = wait_until(text, TIMEOUT, || {
         let mut command = Rust.command(&Launcher::default(), &cluster.controllers[1].conf_dir())?;
         let output = command.env("HADOOP_USER_NAME", "alice").arg("status").output()?;
@@ -154,7 +155,7 @@ fn await_status(cluster: &HaCluster, exit_code: i32, text: &str) -> Result<Strin
     Ok(printed)
 }
 
-fn await_metric(cluster: &HaCluster, series: &str) -> Result<()> {
+fn await_metric(cluster: &Cluster, series: &str) -> Result<()> {
     await_positive(cluster.controllers[1].http_address()?, series)
 }
 

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
-use system_tests::cluster::HaCluster;
+use system_tests::cluster::Cluster;
 use system_tests::process::WorkDir;
 
 use crate::kinds::rust;
@@ -15,7 +15,8 @@ use crate::lost_active::faults::{fence_refused, refusing};
 #[test]
 fn each_page_shows_a_failover_that_waits_for_fencing() {
     WorkDir::run("failover.overview", |root| {
-        let mut cluster = HaCluster::builder(root, &rust())
+        let mut cluster = Cluster::builder(root)
+            .controllers(rust())
             .set("dfs.ha.fencing.methods", refusing(root))
             .set("dfs.ha.zkfc.rs.http-address", "127.0.0.1:0")
             .build()?;

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use hadoop_health::overview::{JournalNode, JournalNodeState, Overview};
 use rustix::process::Signal;
-use system_tests::cluster::{HaCluster, Load};
+use system_tests::cluster::{Cluster, Load};
 use system_tests::hadoop::FailoverControllerKind::{Java, Rust};
 use system_tests::hadoop::{FENCE_BY_COMMAND, Site, http_body};
 use system_tests::process::{WorkDir, wait_until};
@@ -29,7 +29,8 @@ const END_TIMEOUT: Duration = Duration::from_secs(5);
 #[test]
 fn failovers_work_between_zkfc_rs_and_hadoop_zkfc() {
     WorkDir::run("failover.planned", |root| {
-        let mut cluster = HaCluster::builder(root, &[or_java(Rust), Java, or_java(Rust)])
+        let mut cluster = Cluster::builder(root)
+            .controllers([or_java(Rust), Java, or_java(Rust)])
             .set("ha.zookeeper.session-timeout.ms", SESSION.as_millis())
             // A NameNode does not respond to health checks while it becomes active.
             .set("ha.health-monitor.rpc-timeout.ms", 15_000)
@@ -43,7 +44,7 @@ fn failovers_work_between_zkfc_rs_and_hadoop_zkfc() {
         cluster.bring_up()?;
         ensure_seen(cluster.controllers[0].http_address()?, "nn1 is active.")?;
         let others = cluster.znodes()?.with(neighbours)?;
-        let load = cluster.start_load("planned")?;
+        let load = cluster.start_and_await_load("planned")?;
         graceful(&cluster, &load).context("graceful")?;
         observer(&cluster).context("observer")?;
         take_over(&mut cluster, &load, 0, "planned_stop", planned_stop)?;
@@ -60,7 +61,7 @@ fn failovers_work_between_zkfc_rs_and_hadoop_zkfc() {
 /// Graceful failovers with the unmodified `hdfs haadmin`: from `zkfc-rs` to Hadoop's ZKFC, from
 /// Hadoop's ZKFC to `zkfc-rs`, and between two `zkfc-rs`.
 // FC-073, FC-076, FC-106, FC-107
-fn graceful(cluster: &HaCluster, load: &Load) -> Result<()> {
+fn graceful(cluster: &Cluster, load: &Load) -> Result<()> {
     let client = cluster.client()?;
     for (from, to) in [(0, 1), (1, 2), (2, 0)] {
         client.fail_over(cluster.namenodes[from].id(), cluster.namenodes[to].id())?;
@@ -78,7 +79,7 @@ fn graceful(cluster: &HaCluster, load: &Load) -> Result<()> {
 
 /// nn3 becomes an observer, and stays out of the election from now on.
 // FC-060
-fn observer(cluster: &HaCluster) -> Result<()> {
+fn observer(cluster: &Cluster) -> Result<()> {
     cluster.client()?.haadmin(&["-transitionToObserver", "--forcemanual", "nn3"])?;
     cluster.await_state(2, "observer")?;
     // The controller notices at its next health check, and could still win the election until then.
@@ -91,7 +92,7 @@ fn observer(cluster: &HaCluster) -> Result<()> {
 
 /// Stops both `zkfc-rs` controllers with SIGTERM.
 // FC-037, FC-055, FC-078
-fn planned_stop(cluster: &mut HaCluster) -> Result<()> {
+fn planned_stop(cluster: &mut Cluster) -> Result<()> {
     let stopped = Instant::now();
     cluster.controllers[0].terminate()?;
     cluster.await_active(1)?;
@@ -146,7 +147,7 @@ fn ensure_seen(page: SocketAddrV4, headline: &str) -> Result<()> {
 
 /// SIGUSR2: the controller of the active NameNode is replaced by its next version, without a
 /// failover.
-fn replaced(cluster: &mut HaCluster, load: &Load) -> Result<()> {
+fn replaced(cluster: &mut Cluster, load: &Load) -> Result<()> {
     for replaced in 1..=2 {
         // The controller can pass only a marked lock to its next process, and marks it once its
         // NameNode is active.
@@ -168,7 +169,7 @@ fn replaced(cluster: &mut HaCluster, load: &Load) -> Result<()> {
 /// Hadoop's ZKFC takes over from `zkfc-rs`. Then the observer becomes a standby, and takes over as
 /// the last remaining candidate.
 // FC-061, FC-107, FC-108
-fn last_candidate(cluster: &mut HaCluster) -> Result<()> {
+fn last_candidate(cluster: &mut Cluster) -> Result<()> {
     cluster.namenodes[0].kill()?;
     cluster.await_active(1)?;
     ensure!(cluster.namenodes[2].state()? == "observer", "the observer was touched");

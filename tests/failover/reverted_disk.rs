@@ -10,11 +10,10 @@ use hadoop_conf::HostPort;
 use hadoop_health::file_system::FileSystemClient;
 use hadoop_ipc::client::{ClientError, Identity};
 use system_tests::cluster::{JournalDisk, UserHosts, UserProcess};
-use system_tests::hadoop::{FailoverControllerKind, JournalNodeKind, Site};
+use system_tests::hadoop::Site;
 use system_tests::inspect::JournalDir;
 use system_tests::lab::{Lab, PacketFilter};
 use system_tests::process::{WorkDir, wait_until};
-use system_tests::ssh::KeyKind;
 use tokio::runtime::Runtime;
 
 pub(crate) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -74,9 +73,9 @@ fn start_cluster(root: &Path) -> Result<UserHosts> {
     let mut site = Site::with_self_fencing();
     // A roll would finalize the segment that is in progress in the snapshot.
     site.set("dfs.ha.log-roll.period", -1);
-    let mut hosts = UserHosts::create_with_default_ticks(root, KeyKind::EcdsaPem, &site)?;
+    let mut hosts = UserHosts::builder(root).with_default_ticks().set_all(&site).build()?;
     JournalDisk::of(hosts.lab.host(REVERTED)?).create()?;
-    hosts.format_and_start([FailoverControllerKind::Rust; 2], JournalNodeKind::Rust, &[])?;
+    hosts.bring_up()?;
     JournalDir::await_in_sync(&hosts.journal_dirs()?)?;
     Ok(hosts)
 }

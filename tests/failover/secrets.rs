@@ -15,7 +15,7 @@ use hadoop_health::poll_error::is_access_denied;
 use hadoop_ipc::client::{Client, ClientOptions, Identity, Target};
 use hadoop_proto::JsonProto;
 use regex::Regex;
-use system_tests::cluster::HaCluster;
+use system_tests::cluster::Cluster;
 use system_tests::hadoop::{http_body, java};
 use system_tests::process::{Launcher, WorkDir, built_binary, released_binary, wait_until};
 
@@ -69,7 +69,7 @@ fn reports_of_the_latest_release_are_redacted_and_its_history_can_be_cleared() {
         // This is the procedure of docs/security.md.
         let conf_dir = cluster.controllers[1].conf_dir();
         let mut shell = java(&Launcher::here(), &conf_dir, "org.apache.zookeeper.ZooKeeperMain")?;
-        shell.args(["-server", &cluster.coordination.quorum()]);
+        shell.args(["-server", &cluster.zookeeper_quorum()?]);
         output_of(shell, &format!("addauth digest {CREDENTIALS}\ndelete {HISTORY}\nquit\n"))?;
         leaks.search_znodes(&cluster)?;
         let history = tool(&cluster, "zkfc-rs", &["history"])?;
@@ -82,13 +82,14 @@ fn reports_of_the_latest_release_are_redacted_and_its_history_can_be_cleared() {
 #[test]
 fn restricted_reports_are_served_only_to_administrators_and_daemons() {
     WorkDir::run("failover.restricted-reports", |root| {
-        let mut cluster = HaCluster::builder(root, &rust())
+        let mut cluster = Cluster::builder(root)
+            .controllers(rust())
             .set("hadoop.security.authorization", true)
             .set("hadoop.security.instrumentation.requires.admin", true)
             .set("dfs.cluster.administrators", "ann")
             .set("dfs.journalnode.kerberos.principal", "jn/_HOST@A")
             .build()?;
-        cluster.format_zookeeper(0)?;
+        cluster.format_zookeeper(&[])?;
         cluster.controllers[0].start()?;
         let address = cluster.controllers[0].rpc_address();
         for method in REPORTS {
@@ -106,7 +107,7 @@ fn restricted_reports_are_served_only_to_administrators_and_daemons() {
 }
 
 /// Returns a cluster whose last fencing method fails until the file `allowed` exists.
-fn marked_cluster(root: &Path) -> Result<HaCluster> {
+fn marked_cluster(root: &Path) -> Result<Cluster> {
     let directory = root.display();
     let script = format!(
         "echo MARKER_stdout; echo MARKER_stderr >&2; echo $@ >{directory}/arguments\n\
@@ -122,7 +123,8 @@ fn marked_cluster(root: &Path) -> Result<HaCluster> {
          shell(bash {directory}/power-off MARKER_literal ${{env.BMC}} ${{site.bmc}} $site_pdu \
          https://user:MARKER_url@localhost/)"
     );
-    let mut cluster = HaCluster::builder(root, &rust())
+    let mut cluster = Cluster::builder(root)
+        .controllers(rust())
         .credentials(CREDENTIALS)
         .set(METHODS, methods)
         .set("site.bmc", "MARKER_key")
@@ -154,8 +156,8 @@ fn with_variables() -> Launcher {
 /// Calls `search` before a failover, while its fencing fails, and after it has succeeded.
 fn fail_over(
     root: &Path,
-    cluster: &mut HaCluster,
-    mut search: impl FnMut(&HaCluster) -> Result<()>,
+    cluster: &mut Cluster,
+    mut search: impl FnMut(&Cluster) -> Result<()>,
 ) -> Result<()> {
     cluster.await_logged(1, "fencing test ")?;
     search(cluster)?;
@@ -186,7 +188,7 @@ pub(crate) fn report(controller: SocketAddrV4, user: &str, method: &str) -> Resu
 }
 
 /// Runs a tool on the host of nn2, and returns its output and its debug log.
-fn tool(cluster: &HaCluster, program: &str, arguments: &[&str]) -> Result<String> {
+fn tool(cluster: &Cluster, program: &str, arguments: &[&str]) -> Result<String> {
     let mut command = with_variables().command(built_binary(program)?);
     command.args(arguments).env("HADOOP_CONF_DIR", cluster.controllers[1].conf_dir());
     command.env("RUST_LOG", "debug");
@@ -213,7 +215,7 @@ impl Leaks {
     }
 
     /// Searches a JournalNode, and the controllers with these indexes.
-    fn search_daemons(&mut self, cluster: &HaCluster, controllers: &[usize]) -> Result<()> {
+    fn search_daemons(&mut self, cluster: &Cluster, controllers: &[usize]) -> Result<()> {
         let journalnode = cluster.journalnodes[0].http_address();
         let pages = ["/conf", "/jmx", "/prom", "/stacks", "/logLevel"];
         self.search_pages("journalnode", journalnode, &pages)?;
@@ -243,7 +245,7 @@ impl Leaks {
         Ok(())
     }
 
-    fn search_tools(&mut self, cluster: &HaCluster) -> Result<()> {
+    fn search_tools(&mut self, cluster: &Cluster) -> Result<()> {
         for name in ["status", "history", "doctor", "check-fence"] {
             self.search(name, &tool(cluster, "zkfc-rs", &[name])?)?;
             self.search(name, &tool(cluster, "zkfc-rs", &[name, "--json"])?)?;
@@ -254,7 +256,7 @@ impl Leaks {
         Ok(())
     }
 
-    fn search_configuration_errors(&mut self, root: &Path, cluster: &HaCluster) -> Result<()> {
+    fn search_configuration_errors(&mut self, root: &Path, cluster: &Cluster) -> Result<()> {
         let file = root.join("broken");
         let path = file.display().to_string();
         fs::write(&file, "Client { a.DigestLoginModule required password=\"MARKER_jaas\" }")?;
@@ -285,10 +287,10 @@ impl Leaks {
         self.search("-formatZK", &tool(cluster, "zkfc-rs", &arguments)?)
     }
 
-    fn search_znodes(&mut self, cluster: &HaCluster) -> Result<()> {
+    fn search_znodes(&mut self, cluster: &Cluster) -> Result<()> {
         block_on(async {
             let auth = format!("digest:{CREDENTIALS}");
-            let client = authenticated_client(cluster.coordination.quorum(), &auth).await?;
+            let client = authenticated_client(cluster.zookeeper_quorum()?, &auth).await?;
             let mut paths = vec!["/hadoop-ha".to_owned()];
             while let Some(path) = paths.pop() {
                 let read = tokio::try_join!(client.get_data(&path), client.get_children(&path));
@@ -305,7 +307,7 @@ impl Leaks {
     }
 
     /// Skips the output of fencing commands, which Hadoop's ZKFC logs too.
-    fn search_logs(&mut self, cluster: &mut HaCluster) -> Result<()> {
+    fn search_logs(&mut self, cluster: &mut Cluster) -> Result<()> {
         let mut log = fs::read_to_string(cluster.journalnodes[0].daemon()?.log())?;
         for controller in &cluster.controllers {
             log += &controller.logged()?;

@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use serde_json::Value;
-use system_tests::cluster::HaCluster;
+use system_tests::cluster::Cluster;
 use system_tests::hadoop::FailoverControllerKind::{Java, Rust};
 use system_tests::hadoop::{Release, Version, http_body};
 use system_tests::process::{WorkDir, wait_until};
@@ -16,7 +16,7 @@ use crate::kinds::or_java;
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Checks that the overview reaches all servers with the tickets of the controller.
-fn ensure_seen(cluster: &HaCluster) -> Result<()> {
+fn ensure_seen(cluster: &Cluster) -> Result<()> {
     let overview = http_body(cluster.controllers[1].http_address()?, "/overview.json")?;
     let overview: Value = serde_json::from_slice(&overview)?;
     let nameservice = &overview["nameservices"][0];
@@ -37,13 +37,15 @@ fn kerberos() {
         // On a busy machine a JVM is slow to get its first ticket, and a shorter session would
         // expire.
         let timeout = ("ha.zookeeper.session-timeout.ms", 15_000);
-        let builder =
-            HaCluster::builder(root, &[Java, or_java(Rust)]).secure().set(timeout.0, timeout.1);
+        let builder = Cluster::builder(root)
+            .controllers([Java, or_java(Rust)])
+            .with_own_realm()
+            .set(timeout.0, timeout.1);
         let builder = builder.set("dfs.ha.zkfc.rs.self-fencing", true);
         let mut cluster = builder.set("dfs.ha.zkfc.rs.http-address", "127.0.0.1:0").build()?;
         cluster.bring_up()?;
         wait_until("a complete overview", WAIT_TIMEOUT, || ensure_seen(&cluster).map(Some))?;
-        let load = cluster.start_load("secure")?;
+        let load = cluster.start_and_await_load("secure")?;
         // Each controller receives a call from haadmin, and calls the other controller.
         for (from, to, active) in [("nn1", "nn2", 1), ("nn2", "nn1", 0)] {
             cluster.client()?.fail_over(from, to)?;
@@ -69,9 +71,9 @@ fn kerberos() {
             Ok(is_guarded.then_some(()))
         })?;
         // All daemons already have tickets, so a KDC outage must not terminate any of them.
-        cluster.realm.as_mut().context("no realm")?.kdc().stop()?;
+        cluster.kdc()?.stop()?;
         load.await_more(500)?;
-        cluster.realm.as_mut().context("no realm")?.kdc().resume()?;
+        cluster.kdc()?.resume()?;
         ensure!(cluster.namenodes[1].state()? == "active");
         cluster.conclude(&load, 1)
     });

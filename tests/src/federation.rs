@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use crate::cluster::{describe_nameservice, journal_uri};
 use crate::hadoop::{
     HdfsClient, JournalNode, JournalNodeKind, NameNode, Site, add_tickets, java_words,
 };
@@ -178,19 +179,6 @@ impl Federation {
         add_tickets(&mut command, &conf);
         Ok(command)
     }
-}
-
-/// Returns the URI of a journal on these JournalNodes.
-pub fn journal_uri(journalnodes: &[JournalNode], journal: &str) -> String {
-    let nodes: Vec<_> = journalnodes.iter().map(|node| node.rpc_address().to_string()).collect();
-    format!("qjournal://{}/{journal}", nodes.join(";"))
-}
-
-/// Sets the comma-separated server IDs of a nameservice, and lets clients fail over between them.
-pub fn describe_nameservice(site: &mut Site, name: &str, ids: &str) {
-    let provider = "org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider";
-    site.set(format!("dfs.ha.namenodes.{name}"), ids)
-        .set(format!("dfs.client.failover.proxy.provider.{name}"), provider);
 }
 
 fn configure_for_restores(site: &mut Site, root: &Path, journalnodes: &[JournalNode]) {

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use parking_lot::Mutex;
-use system_tests::cluster::{Cluster, ClusterBuilder};
+use system_tests::cluster::{Cluster, ClusterBuilder, Loopback};
 use system_tests::hadoop::JournalNode;
 use system_tests::process::{WorkDir, wait_until};
 
@@ -49,7 +49,7 @@ fn all_journalnodes_restart_before_a_slow_promotion() {
 }
 
 /// The standby must have closed its connections to the old processes before its promotion.
-fn bring_up(builder: ClusterBuilder) -> Result<Cluster> {
+fn bring_up(builder: ClusterBuilder<Loopback>) -> Result<Cluster> {
     let mut cluster = builder
         .set("dfs.journalnode.restart.shutdown-wait", format!("{SHUTDOWN_WAIT:?}"))
         .set("dfs.ha.tail-edits.period", 600)

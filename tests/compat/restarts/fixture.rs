@@ -6,7 +6,7 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use system_tests::cluster::{Cluster, ClusterBuilder, Load};
+use system_tests::cluster::{Cluster, ClusterBuilder, Load, Loopback};
 use system_tests::hadoop::{JournalNode, add_tickets, http_body};
 use system_tests::process::{Launcher, built_binary, wait_until};
 
@@ -19,7 +19,7 @@ pub(super) const DELAYED: &str = "delaying the shutdown";
 
 /// Returns a cluster with Hadoop's own timing. The standby requests no rolls, so that every roll is
 /// one that a JournalNode has requested.
-pub(super) fn builder(root: &Path) -> ClusterBuilder {
+pub(super) fn builder(root: &Path) -> ClusterBuilder<Loopback> {
     Cluster::builder(root)
         .set("dfs.ha.log-roll.period", -1)
         .set("dfs.ha.allow.stale.reads", false)

@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use hadoop_conf::HostPort;
 use hadoop_health::file_system::FileSystemClient;
 use hadoop_ipc::client::Identity;
-use system_tests::cluster::{Cluster, ClusterBuilder};
+use system_tests::cluster::{Cluster, ClusterBuilder, Loopback};
 use system_tests::hadoop::JournalNodeKind::{Java, Rust};
 use system_tests::hadoop::jmx_bean;
 use system_tests::process::{WorkDir, wait_until};
@@ -39,7 +39,7 @@ fn a_hindered_namenode_survives_restarts_with_hadoop_2_7() {
     });
 }
 
-fn survive(builder: ClusterBuilder) -> Result<(Cluster, Proxy)> {
+fn survive(builder: ClusterBuilder<Loopback>) -> Result<(Cluster, Proxy)> {
     let mut cluster = builder.build()?;
     let second = cluster.journalnodes[1].rpc_address();
     let port = cluster.namenodes[0].rpc_address().port();

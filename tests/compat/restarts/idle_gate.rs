@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
-use system_tests::cluster::{Cluster, ClusterBuilder};
+use system_tests::cluster::{Cluster, ClusterBuilder, Loopback};
 use system_tests::hadoop::JournalNodeKind::Java;
 use system_tests::process::{WorkDir, built_binary, wait_until};
 use test_support::proxy::Proxy;
@@ -27,7 +27,7 @@ fn only_new_edits_settle_the_result_with_the_journalnodes_of_hadoop_2_7() {
     });
 }
 
-fn check(builder: ClusterBuilder) -> Result<()> {
+fn check(builder: ClusterBuilder<Loopback>) -> Result<()> {
     let mut cluster = builder.build()?;
     let second = cluster.journalnodes[1].rpc_address();
     let proxy = Proxy::start(second)?;

@@ -5,7 +5,7 @@ use std::fs;
 use std::time::Instant;
 
 use anyhow::{Result, ensure};
-use system_tests::cluster::{Cluster, ClusterBuilder};
+use system_tests::cluster::{Cluster, ClusterBuilder, Loopback};
 use system_tests::hadoop::JournalNodeKind::{Java, Rust};
 use system_tests::process::WorkDir;
 
@@ -24,7 +24,7 @@ fn a_stopping_node_requests_the_roll_that_it_waits_for_with_hadoop_2_7() {
     });
 }
 
-fn stop_beside_a_passive_peer(builder: ClusterBuilder) -> Result<()> {
+fn stop_beside_a_passive_peer(builder: ClusterBuilder<Loopback>) -> Result<()> {
     let mut cluster = start_and_kill_the_peer(builder)?;
     let mut site = cluster.site().clone();
     site.set(REQUEST_ROLL, false);
@@ -33,7 +33,7 @@ fn stop_beside_a_passive_peer(builder: ClusterBuilder) -> Result<()> {
     stop_and_write(&mut cluster)
 }
 
-fn start_and_kill_the_peer(builder: ClusterBuilder) -> Result<Cluster> {
+fn start_and_kill_the_peer(builder: ClusterBuilder<Loopback>) -> Result<Cluster> {
     let mut cluster = builder.journalnodes([Java, Rust, Rust]).build()?;
     cluster.bring_up()?;
     cluster.mkdirs("/before")?;

@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::Value;
 use system_tests::cluster::{JournalDisk, NAMENODES, QUORUM, Restart, UserHosts, UserProcess};
-use system_tests::hadoop::{Release, Site};
+use system_tests::hadoop::{FailoverControllerKind, JournalNodeKind, Release, Site};
 use system_tests::process::{built_binary, wait_until};
 use system_tests::quickstart::Commands;
 
@@ -54,7 +54,12 @@ impl Console {
         let mut site = Site::with_self_fencing();
         site.with_release(release);
         site.set("dfs.replication", 1).set("dfs.datanode.ipc.address", "0.0.0.0:9867");
-        let hosts = UserHosts::create_with_spares(root, &SPARE_HOSTS, &site)?;
+        // Only the migration calls `bring_up`. The other scenarios start each daemon themselves.
+        let builder = UserHosts::builder(root)
+            .journalnodes([JournalNodeKind::Java; 3])
+            .controllers([FailoverControllerKind::Java; 2]);
+        let hosts =
+            builder.with_default_ticks().with_spares(&SPARE_HOSTS).set_all(&site).build()?;
         Commands::write(root, &hosts)?;
         Ok(Self {
             hosts,

@@ -10,7 +10,6 @@ use system_tests::cluster::UserHosts;
 use system_tests::hadoop::{FailoverControllerKind, JournalNodeKind, Site};
 use system_tests::lab::PacketFilter;
 use system_tests::process::{WorkDir, wait_until};
-use system_tests::ssh::KeyKind;
 
 /// The roll period, one tailing period until the roll, three more, and the cache of metrics.
 const DETECTION_TIMEOUT: Duration = Duration::from_secs(120 + 4 * 60 + 30);
@@ -26,8 +25,13 @@ fn start(
     controllers: FailoverControllerKind,
     journalnodes: JournalNodeKind,
 ) -> Result<UserHosts> {
-    let mut hosts = UserHosts::create_with_default_ticks(root, KeyKind::EcdsaPem, site)?;
-    hosts.format_and_start([controllers; 2], journalnodes, &[])?;
+    let mut hosts = UserHosts::builder(root)
+        .with_default_ticks()
+        .journalnodes([journalnodes; 3])
+        .controllers([controllers; 2])
+        .set_all(site)
+        .build()?;
+    hosts.bring_up()?;
     hosts.start_datanode("node1")?;
     wait_until("a healthy cluster", DETECTION_TIMEOUT, || {
         Ok((verdict(&hosts)?["level"] == "ok").then_some(()))

@@ -227,11 +227,8 @@ fn swap(
 #[ignore = "slow: see tests/release-steps.txt"]
 fn migrate_by_hand() {
     check_setup("migrate", |console| {
-        console.hosts.format_and_start(
-            [FailoverControllerKind::Java; 2],
-            JournalNodeKind::Java,
-            &[],
-        )?;
+        // The cluster starts with Hadoop's daemons.
+        console.hosts.bring_up()?;
         console.hosts.start_datanode("node1")?;
         console.write("nn01")?;
         swap(console, JournalNodeKind::Rust, FailoverControllerKind::Rust)

@@ -3,7 +3,8 @@
 use std::fs;
 
 use anyhow::{Result, ensure};
-use system_tests::federation::{SHARED_EDITS, journal_uri};
+use system_tests::cluster::journal_uri;
+use system_tests::federation::SHARED_EDITS;
 use system_tests::hadoop::Site;
 use system_tests::process::{Daemon, wait_until};
 

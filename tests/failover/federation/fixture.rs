@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
-use system_tests::federation::{Federation, SHARED_EDITS, describe_nameservice, journal_uri};
+use system_tests::cluster::{describe_nameservice, journal_uri};
+use system_tests::federation::{Federation, SHARED_EDITS};
 use system_tests::hadoop::{
     FailoverController, FailoverControllerKind, NameNode, Site, install_hadoop, java, jmx_bean,
     router,

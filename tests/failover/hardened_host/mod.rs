@@ -60,7 +60,11 @@ fn start_cluster(root: &Path) -> Result<UserHosts> {
     // The client runs as root.
     let mut site = Site::with_self_fencing();
     site.set("dfs.permissions.superusergroup", "root");
-    let mut hosts = UserHosts::create_with_default_ticks(root, KeyKind::RsaPem, &site)?;
+    let mut hosts = UserHosts::builder(root)
+        .with_default_ticks()
+        .ssh_key(KeyKind::RsaPem)
+        .set_all(&site)
+        .build()?;
     give_to_hdfs(&hosts.conf().join("tmp"))?;
     let ways = [NoIpv6::BootOption, NoIpv6::Sysctl].into_iter().cycle();
     for (name, no_ipv6) in QUORUM.into_iter().chain(NAMENODES).zip(ways) {
@@ -75,7 +79,7 @@ fn start_cluster(root: &Path) -> Result<UserHosts> {
     let mut copy = hosts.lab.host("nn02")?.launcher().command("cp");
     copy.arg("-a").arg(hosts.lab.host("nn01")?.var_hadoop().join("dfs")).arg("/var/hadoop");
     ensure!(copy.status()?.success(), "cannot copy the name directory");
-    hosts.start_namenodes([Rust, Rust], &[])?;
+    hosts.start_namenodes(&[])?;
     Ok(hosts)
 }
 

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use rustix::process::Signal;
-use system_tests::cluster::{HaCluster, Load};
+use system_tests::cluster::{Cluster, Load};
 use system_tests::process::{WorkDir, wait_until};
 use system_tests::zookeeper::start_proxy;
 use test_support::proxy::Proxy;
@@ -29,9 +29,9 @@ mod kill_active {
 /// kill -9 of the active NameNode.
 // FC-100
 fn kill_active(root: &Path) -> Result<()> {
-    let mut cluster = HaCluster::builder(root, &rust()).build()?;
+    let mut cluster = Cluster::builder(root).controllers(rust()).build()?;
     cluster.bring_up()?;
-    let load = cluster.start_load("kill")?;
+    let load = cluster.start_and_await_load("kill")?;
     cluster.namenodes[0].kill()?;
     cluster.await_active(1)?;
     cluster.conclude(&load, 1)
@@ -40,8 +40,8 @@ fn kill_active(root: &Path) -> Result<()> {
 #[test]
 fn the_standby_becomes_active_after_each_fault() {
     WorkDir::run("failover.faults", |root| {
-        let mut cluster = HaCluster::builder(root, &rust()).build()?;
-        let (proxy, proxied) = start_proxy(cluster.coordination.quorum())?;
+        let mut cluster = Cluster::builder(root).controllers(rust()).build()?;
+        let (proxy, proxied) = start_proxy(cluster.zookeeper_quorum()?)?;
         let mut behind = cluster.site().clone();
         behind.set("ha.zookeeper.quorum", &proxied);
         cluster.controllers[0].configure(&behind)?;
@@ -49,7 +49,7 @@ fn the_standby_becomes_active_after_each_fault() {
         let mut watch = Watch::start(&cluster.namenodes[1])?;
         watch.freeze_and_await_report(&cluster.namenodes[1]).context("a frozen standby")?;
 
-        let load = cluster.start_load("faults")?;
+        let load = cluster.start_and_await_load("faults")?;
         take_over(&mut cluster, &load, 0, "session", |cluster| session(cluster, &proxy))?;
         take_over(&mut cluster, &load, 1, "both", |cluster| both(cluster, &mut watch))?;
         watch.await_recovery().context("a restarted standby")?;
@@ -63,11 +63,11 @@ fn the_standby_becomes_active_after_each_fault() {
 /// Injects the fault called `name`. The standby must take over, and the old active NameNode must
 /// return as a standby.
 pub(crate) fn take_over(
-    cluster: &mut HaCluster,
+    cluster: &mut Cluster,
     load: &Load,
     active: usize,
     name: &str,
-    fault: impl FnOnce(&mut HaCluster) -> Result<()>,
+    fault: impl FnOnce(&mut Cluster) -> Result<()>,
 ) -> Result<()> {
     let taken_over = fault(cluster).and_then(|()| {
         cluster.await_active(1 - active)?;
@@ -83,7 +83,7 @@ pub(crate) fn take_over(
 
 /// Only the active's controller loses ZooKeeper, and its session expires.
 // FC-028, FC-030
-fn session(cluster: &mut HaCluster, proxy: &Proxy) -> Result<()> {
+fn session(cluster: &mut Cluster, proxy: &Proxy) -> Result<()> {
     proxy.block();
     cluster.await_active(1)?;
     cluster.await_state(0, "standby")?;
@@ -94,14 +94,14 @@ fn session(cluster: &mut HaCluster, proxy: &Proxy) -> Result<()> {
 /// kill -9 of the active NameNode together with its controller: the lock is not released, it
 /// expires with the session.
 // FC-107
-fn both(cluster: &mut HaCluster, watch: &mut Watch) -> Result<()> {
+fn both(cluster: &mut Cluster, watch: &mut Watch) -> Result<()> {
     cluster.controllers[1].kill()?;
     watch.kill_and_await_report(&mut cluster.namenodes[1])
 }
 
 /// The active's controller is suspended for longer than its session timeout, and then resumed.
 // FC-030, FC-111
-fn stall(cluster: &mut HaCluster, load: &Load) -> Result<()> {
+fn stall(cluster: &mut Cluster, load: &Load) -> Result<()> {
     cluster.controllers[0].signal(Signal::STOP)?;
     cluster.await_active(1)?;
     cluster.controllers[0].signal(Signal::CONT)?;
@@ -113,7 +113,7 @@ fn stall(cluster: &mut HaCluster, load: &Load) -> Result<()> {
 /// kill -9 of only the active's controller. The other controller was suspended earlier, and must
 /// have rejoined the election.
 // FC-091
-fn controller_kill(cluster: &mut HaCluster) -> Result<()> {
+fn controller_kill(cluster: &mut Cluster) -> Result<()> {
     cluster.controllers[1].kill()?;
     cluster.await_active(0)?;
     // The NameNode was healthy and became standby on request, so it must not have been killed.
@@ -124,7 +124,7 @@ fn controller_kill(cluster: &mut HaCluster) -> Result<()> {
 
 /// SIGSTOP of the active NameNode: its connections stay open, but it does not respond.
 // FC-057, FC-059, FC-100
-fn frozen(cluster: &mut HaCluster) -> Result<()> {
+fn frozen(cluster: &mut Cluster) -> Result<()> {
     cluster.namenodes[0].signal(Signal::STOP)?;
     cluster.await_active(1)?;
     // The NameNode could not be asked to step down, so sshfence must have killed it.
@@ -144,10 +144,10 @@ pub(crate) fn refusing(root: &Path) -> String {
 // FC-042, FC-095
 pub(crate) fn fence_refused(
     root: &Path,
-    cluster: &mut HaCluster,
+    cluster: &mut Cluster,
     while_blocked: impl FnOnce() -> Result<()>,
 ) -> Result<()> {
-    let load = cluster.start_load("refused")?;
+    let load = cluster.start_and_await_load("refused")?;
     let breadcrumb = cluster.znodes()?.breadcrumb()?;
     let before_kill = Instant::now();
     cluster.namenodes[0].kill()?;
@@ -171,7 +171,7 @@ pub(crate) fn fence_refused(
 }
 
 /// Returns the first log line about the successful failover to nn2, and the duration in it.
-fn logged_outage(cluster: &HaCluster) -> Result<(String, Duration)> {
+fn logged_outage(cluster: &Cluster) -> Result<(String, Duration)> {
     const DONE: &str = "failover from ns1/nn1 to ns1/nn2 done in ";
     cluster.await_logged(1, DONE)?;
     let log = cluster.controllers[1].logged()?;

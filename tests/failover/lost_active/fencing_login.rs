@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use system_tests::cluster::{NAMENODES, Restart, UserHosts, UserProcess};
-use system_tests::hadoop::{JournalNodeKind, Site};
+use system_tests::hadoop::Site;
 use system_tests::lab::PacketFilter;
 use system_tests::process::{WorkDir, wait_until};
 use system_tests::ssh::Sshd;
@@ -19,8 +19,13 @@ const RPC_PORT: u16 = 8020;
 /// Starts a cluster in which only `sshfence` can fence. nn1 is active.
 fn start_cluster(root: &Path, spares: &[&'static str], site: &mut Site) -> Result<UserHosts> {
     site.set("dfs.ha.zkfc.rs.self-fencing", false);
-    let mut hosts = UserHosts::create_with_spares(root, spares, site)?;
-    hosts.format_and_start(kinds::rust(), JournalNodeKind::Rust, &[])?;
+    let mut hosts = UserHosts::builder(root)
+        .with_default_ticks()
+        .with_spares(spares)
+        .controllers(kinds::rust())
+        .set_all(site)
+        .build()?;
+    hosts.bring_up()?;
     Ok(hosts)
 }
 

@@ -32,9 +32,12 @@ fn lost_host_fails_over_on_confirmation_or_return() {
         // alike.
         site.set("dfs.namenode.shared.edits.dir", format!("qjournal://{JOURNALS}:8485/nsd1907"))
             .set("dfs.namenode.edits.qjournals.resolution-enabled", true);
-        let mut hosts = UserHosts::create(root, KeyKind::EcdsaPem, &site)?;
-        let patient = ["-D", "ipc.client.rpc-timeout.ms=0"];
-        hosts.format_and_start([Rust, Rust], JournalNodeKind::Java, &patient)?;
+        let mut hosts = UserHosts::builder(root)
+            .journalnodes([JournalNodeKind::Java; 3])
+            .set_all(&site)
+            .build()?;
+        hosts.format()?;
+        hosts.start_namenodes(&["-D", "ipc.client.rpc-timeout.ms=0"])?;
         let load = Load::start(hosts.client(), "hole", NAMESERVICE, &root.join("hole.acked"))?;
         load.await_more(50)?;
         ensure_javas_journalnodes_are_seen(&hosts).context("overview")?;
@@ -53,9 +56,12 @@ fn lost_host_fails_over_on_confirmation_or_return() {
 fn a_partitioned_namenode_is_suspended_by_its_controller() {
     WorkDir::run("failover.self_fencing", |root| {
         let mut site = Site::with_self_fencing();
-        let mut hosts = UserHosts::create(root, KeyKind::EcdsaPem, site.extend(&impatient()))?;
-        let patient = ["-D", "ipc.client.rpc-timeout.ms=0"];
-        hosts.format_and_start([Rust, Rust], JournalNodeKind::Java, &patient)?;
+        let mut hosts = UserHosts::builder(root)
+            .journalnodes([JournalNodeKind::Java; 3])
+            .set_all(site.extend(&impatient()))
+            .build()?;
+        hosts.format()?;
+        hosts.start_namenodes(&["-D", "ipc.client.rpc-timeout.ms=0"])?;
         let load = Load::start(hosts.client(), "cut", NAMESERVICE, &root.join("cut.acked"))?;
         load.await_more(50)?;
         hosts.await_logged("nn01", "self-fencing is enabled")?;
@@ -235,7 +241,7 @@ fn user_recipe(root: &Path) -> Result<()> {
         Java => (KeyKind::EcdsaPem, "-formatZK"),
         Rust => (KeyKind::RsaOpenSsh, "-formatZk"),
     };
-    let mut hosts = UserHosts::create(root, key, &Site::new())?;
+    let mut hosts = UserHosts::builder(root).ssh_key(key).controllers(kinds).build()?;
     for name in QUORUM.into_iter().chain(NAMENODES) {
         hosts.lab.host(name)?.use_old_kernel()?;
     }
@@ -245,7 +251,7 @@ fn user_recipe(root: &Path) -> Result<()> {
     hosts.carry_over("nn01", "nn02")?;
     // Formatting nn01 has formatted the journal; since Hadoop 3.3 doing it again takes -force.
     hosts.namenode_command("nn01", &["-initializeSharedEdits", "-force"])?;
-    hosts.start_namenodes(kinds, &[])?;
+    hosts.start_namenodes(&[])?;
     let load = Load::start(hosts.client(), "user", NAMESERVICE, &root.join("user.acked"))?;
     load.await_more(100)?;
     hosts.kill_namenode("nn01")?;

@@ -9,9 +9,8 @@ use failover::tools::doctor::clients::settings_for_daemons;
 use rustix::process::{Pid, Signal, kill_process};
 use system_tests::cluster::{QUORUM, UserHosts, UserProcess};
 use system_tests::hadoop::FailoverControllerKind::Rust;
-use system_tests::hadoop::{JournalNodeKind, Release, Site, Version};
+use system_tests::hadoop::{Release, Site, Version};
 use system_tests::process::{Daemon, WorkDir, built_binary, wait_until};
-use system_tests::ssh::KeyKind;
 
 const NAMESERVICE: &str = "hdfs://nsd1907";
 const RELEASE: Release = Release { hadoop: Version(2, 7, 7), zookeeper: Version(3, 4, 13) };
@@ -20,9 +19,11 @@ const RELEASE: Release = Release { hadoop: Version(2, 7, 7), zookeeper: Version(
 const WAIT_TIMEOUT: Duration = Duration::from_secs(240);
 
 fn start(root: &Path, site: &mut Site) -> Result<UserHosts> {
-    let mut hosts =
-        UserHosts::create_with_default_ticks(root, KeyKind::EcdsaPem, site.with_release(RELEASE))?;
-    hosts.format_and_start([Rust, Rust], JournalNodeKind::Rust, &[])?;
+    let mut hosts = UserHosts::builder(root)
+        .with_default_ticks()
+        .set_all(site.with_release(RELEASE))
+        .build()?;
+    hosts.bring_up()?;
     Ok(hosts)
 }
 

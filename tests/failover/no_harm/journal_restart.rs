@@ -1,10 +1,9 @@
 //! A JournalNode restarts just after the loss of another JournalNode and the active NameNode.
 
 use system_tests::cluster::{UserHosts, UserProcess};
-use system_tests::hadoop::{FailoverControllerKind, JournalNodeKind, Site};
+use system_tests::hadoop::{JournalNodeKind, Site};
 use system_tests::inspect::JournalDir;
 use system_tests::process::{WorkDir, wait_until};
-use system_tests::ssh::KeyKind;
 
 use crate::reverted_disk::{WAIT_TIMEOUT, partition};
 
@@ -13,12 +12,12 @@ use crate::reverted_disk::{WAIT_TIMEOUT, partition};
 fn the_next_active_namenode_keeps_its_quorum() {
     for kind in [JournalNodeKind::Rust, JournalNodeKind::Java] {
         WorkDir::run(&format!("no_harm.journal_restart.{kind:?}"), |root| {
-            let mut hosts = UserHosts::create_with_default_ticks(
-                root,
-                KeyKind::EcdsaPem,
-                &Site::with_self_fencing(),
-            )?;
-            hosts.format_and_start([FailoverControllerKind::Rust; 2], kind, &[])?;
+            let mut hosts = UserHosts::builder(root)
+                .with_default_ticks()
+                .journalnodes([kind; 3])
+                .set_all(&Site::with_self_fencing())
+                .build()?;
+            hosts.bring_up()?;
             JournalDir::await_in_sync(&hosts.journal_dirs()?)?;
             wait_until("a lease", WAIT_TIMEOUT, || Ok(hosts.has_lease("nn01")?.then_some(())))?;
             let _partition = partition(&hosts.lab, &[None])?;

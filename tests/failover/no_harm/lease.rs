@@ -9,10 +9,9 @@ use rustix::process::Signal;
 use system_tests::cluster::{QUORUM, UserHosts, UserProcess};
 use system_tests::compare::{Daemons, Testbed};
 use system_tests::hadoop::FailoverControllerKind::Rust;
-use system_tests::hadoop::{JournalNodeKind, Site};
+use system_tests::hadoop::Site;
 use system_tests::lab::PacketFilter;
 use system_tests::process::{WorkDir, wait_until};
-use system_tests::ssh::KeyKind;
 use system_tests::zookeeper::four_letter_word;
 use test_support::fault::Fault::Partitioned;
 use test_support::fault::Packets::Rejected;
@@ -73,9 +72,9 @@ fn a_deposed_zookeeper_leader_does_not_renew_the_lease() {
     WorkDir::run("failover.no_harm.deposed_leader", |root| {
         let mut site = Site::with_self_fencing();
         site.set("ha.zookeeper.session-timeout.ms", 5000);
-        let mut hosts = UserHosts::create_with_default_ticks(root, KeyKind::EcdsaPem, &site)?;
+        let mut hosts = UserHosts::builder(root).with_default_ticks().set_all(&site).build()?;
         make_nn01_the_leader(&mut hosts)?;
-        hosts.format_and_start([Rust, Rust], JournalNodeKind::Rust, &[])?;
+        hosts.bring_up()?;
         hosts.kill_controller("nn01")?;
         hosts.start_controller_with("nn01", Rust, &["-Dha.zookeeper.quorum=nn01:2181".into()])?;
         hosts.await_logged("nn01", "took over the lock")?;

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use rustix::process::Signal;
-use system_tests::cluster::{HaCluster, UserProcess};
+use system_tests::cluster::{Cluster, UserProcess};
 use system_tests::compare::Testbed;
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::Site;
@@ -120,7 +120,8 @@ fn a_planned_failover_lets_a_lagging_standby_catch_up_first() {
 #[ignore = "a benchmark of ten minutes"]
 fn planned_failovers_at_8000_edits_a_second() {
     WorkDir::run("failover.busy_standby", |root| {
-        let mut cluster = HaCluster::builder(root, &[Rust; 2])
+        let mut cluster = Cluster::builder(root)
+            .controllers([Rust; 2])
             .with_default_timeouts()
             .set("dfs.namenode.plugins", "LargeClusterPlugin")
             .set("test.edits-per-second", 8000)
@@ -129,7 +130,7 @@ fn planned_failovers_at_8000_edits_a_second() {
             .set("dfs.client.failover.max.attempts", 10_000)
             .build()?;
         cluster.bring_up()?;
-        let load = cluster.start_load("busy")?;
+        let load = cluster.start_and_await_load("busy")?;
         for moment in [25, 65, 105] {
             for command in ["hdfs haadmin -failover", "zkfc-rs failover"] {
                 std::thread::sleep(Duration::from_secs(moment));
@@ -169,7 +170,7 @@ fn log_a_million_edits(testbed: &mut Testbed) -> Result<()> {
 #[test]
 fn a_standby_in_safe_mode_only_wins_if_no_other_standby_is_ready() {
     WorkDir::run("failover.no_harm.safe_mode", |root| {
-        let mut cluster = HaCluster::builder(root, &[Rust; 3]).build()?;
+        let mut cluster = Cluster::builder(root).controllers([Rust; 3]).build()?;
         cluster.bring_up()?;
         let uri = cluster.namenodes[1].uri();
         cluster.client()?.dfsadmin(&["-fs", &uri, "-safemode", "enter"])?;

@@ -12,10 +12,8 @@ use anyhow::{Result, ensure};
 use rustix::process::Signal;
 use system_tests::cluster::UserProcess::{Controller, JournalNode, NameNode};
 use system_tests::cluster::{JournalDisk, UserHosts};
-use system_tests::hadoop::FailoverControllerKind::Rust;
-use system_tests::hadoop::{JournalNodeKind, Site};
+use system_tests::hadoop::Site;
 use system_tests::process::{WorkDir, wait_until};
-use system_tests::ssh::KeyKind;
 
 use super::fixture::WAIT_TIMEOUT;
 
@@ -144,13 +142,13 @@ fn on_cluster(name: &str, scenario: impl FnOnce(&mut Cluster) -> Result<()>) {
         let journal = "qjournal://nn01:8485;nn02:8485;node3:8485/nsd1907";
         site.set("dfs.namenode.shared.edits.dir", journal);
         site.set("dfs.namenode.plugins", "StallPlugin");
-        let mut hosts = UserHosts::create_with_default_ticks(root, KeyKind::EcdsaPem, &site)?;
+        let mut hosts = UserHosts::builder(root).with_default_ticks().set_all(&site).build()?;
         JournalDisk::of(hosts.lab.host(THIRD_HOST)?).create()?;
         for host in NAMENODE_HOSTS {
             hosts.start_journalnode(host)?;
             hosts.await_journalnode(host)?;
         }
-        hosts.format_and_start([Rust; 2], JournalNodeKind::Rust, &[])?;
+        hosts.bring_up()?;
         hosts.start_datanode(THIRD_HOST)?;
         scenario(&mut Cluster(hosts))
     });

@@ -7,11 +7,12 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use system_tests::cluster::{HostClock, NAMENODES, QUORUM, UserHosts, UserProcess};
+use system_tests::cluster::{
+    ClusterBuilder, HostClock, NAMENODES, Namespaces, QUORUM, UserHosts, UserProcess,
+};
 use system_tests::hadoop::FailoverControllerKind::{self, Rust};
 use system_tests::hadoop::{JournalNodeKind, Site, install_hadoop};
 use system_tests::process::{Daemon, built_binary, wait_until};
-use system_tests::ssh::KeyKind;
 
 pub(super) const URI: &str = "hdfs://nsd1907";
 pub(super) const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
@@ -35,14 +36,15 @@ impl Accident {
         controllers: FailoverControllerKind,
         journalnodes: JournalNodeKind,
     ) -> Result<Self> {
-        Self::start(root, create_hosts(root, site)?, controllers, journalnodes)
+        let builder = builder(root, &site).journalnodes([journalnodes; 3]);
+        Self::start(root, builder.controllers([controllers; 2]).build()?)
     }
 
     /// Starts the Rust daemons on hosts whose clocks [`Self::set_clocks`] can change.
     pub(super) fn prepare_with_clocks(root: &Path, site: Site) -> Result<Self> {
-        let hosts = create_hosts(root, site)?;
+        let hosts = builder(root, &site).build()?;
         clocks(&hosts).try_for_each(|clock| clock?.create())?;
-        Self::start(root, hosts, Rust, JournalNodeKind::Rust)
+        Self::start(root, hosts)
     }
 
     /// Sets the clocks of all hosts this many seconds ahead of the machine's clock.
@@ -50,13 +52,8 @@ impl Accident {
         clocks(&self.hosts).try_for_each(|clock| clock?.set(seconds))
     }
 
-    fn start(
-        root: &Path,
-        mut hosts: UserHosts,
-        controllers: FailoverControllerKind,
-        journalnodes: JournalNodeKind,
-    ) -> Result<Self> {
-        hosts.format_and_start([controllers; 2], journalnodes, &[])?;
+    fn start(root: &Path, mut hosts: UserHosts) -> Result<Self> {
+        hosts.bring_up()?;
         hosts.start_datanode(DATANODE)?;
         let place = root.join("archive");
         fs::create_dir(&place)?;
@@ -222,10 +219,9 @@ impl Accident {
     }
 }
 
-fn create_hosts(root: &Path, mut site: Site) -> Result<UserHosts> {
+fn builder(root: &Path, site: &Site) -> ClusterBuilder<Namespaces> {
     // The cluster has one DataNode.
-    site.set("dfs.replication", 1);
-    UserHosts::create_with_default_ticks(root, KeyKind::EcdsaPem, &site)
+    UserHosts::builder(root).with_default_ticks().set_all(site).set("dfs.replication", 1)
 }
 
 fn clocks(hosts: &UserHosts) -> impl Iterator<Item = Result<HostClock<'_>>> {

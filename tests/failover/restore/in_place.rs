@@ -172,7 +172,9 @@ fn replace_a_lost_quorum(site: &mut Accident, namespace: &str) -> Result<()> {
         fs::remove_dir_all(site.hosts.lab.host(name)?.var_hadoop().join("dfs/name"))?;
     }
     site.expect("nn01", &format!("{restore} --in-place --yes"), 2, "requires all JournalNodes")?;
-    site.hosts.start_journalnodes()?;
+    // The new JournalNodes run `journalnode`.
+    QUORUM.into_iter().try_for_each(|name| site.hosts.start_journalnode(name))?;
+    QUORUM.into_iter().try_for_each(|name| site.hosts.await_journalnode(name))?;
     site.expect("nn01", &format!("{restore} --in-place --yes"), 0, "zkfc-rs -formatZK")?;
     // A controller that was stopped before it noticed the NameNode's exit leaves its lock until the
     // session expires, and -formatZK refuses while the lock is held.

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use system_tests::cluster::{HaCluster, Load, NAMESERVICE};
+use system_tests::cluster::{Cluster, Load, NAMESERVICE};
 use system_tests::hadoop::FailoverControllerKind::{Java, Rust};
 use system_tests::hadoop::{
     FENCE_BY_COMMAND, FailoverController, JournalNode, JournalNodeKind, NameNode, Release, Site,
@@ -34,7 +34,7 @@ fn migrate(root: &Path) -> Result<()> {
     let new_journalnode = built_binary("journalnode")?;
     let mut cluster = secured_cluster(root)?;
     cluster.bring_up()?;
-    let load = cluster.start_load("secured")?;
+    let load = cluster.start_and_await_load("secured")?;
 
     install_journalnode(&mut cluster, 0, &old_journalnode, &load)?;
     install_journalnode(&mut cluster, 1, &new_journalnode, &load)?;
@@ -67,7 +67,7 @@ fn migrate(root: &Path) -> Result<()> {
 }
 
 /// Returns to Hadoop's daemons, and fails over from nn1 to nn2 on the way. nn2 must be down.
-fn roll_back(cluster: &mut HaCluster, load: &Load) -> Result<()> {
+fn roll_back(cluster: &mut Cluster, load: &Load) -> Result<()> {
     for index in 0..cluster.journalnodes.len() {
         let node = &mut cluster.journalnodes[index];
         node.terminate()?;
@@ -91,10 +91,11 @@ fn restore_controller(controller: &mut FailoverController) -> Result<()> {
 }
 
 /// All daemons get the same files, as if they shared a configuration directory.
-fn secured_cluster(root: &Path) -> Result<HaCluster> {
-    let mut cluster = HaCluster::builder(root, &[Java, Java])
-        .journalnodes(JournalNodeKind::Java)
-        .secure()
+fn secured_cluster(root: &Path) -> Result<Cluster> {
+    let mut cluster = Cluster::builder(root)
+        .controllers([Java, Java])
+        .journalnodes([JournalNodeKind::Java; 3])
+        .with_own_realm()
         .set("hadoop.policy.file", POLICY_FILE)
         .set("dfs.journalnode.kerberos.internal.spnego.principal", "HTTP/_HOST@HADOOP.TEST")
         .set("ha.zookeeper.session-timeout.ms", 15_000)
@@ -104,7 +105,7 @@ fn secured_cluster(root: &Path) -> Result<HaCluster> {
         .set("dfs.journalnode.sync.interval", 1000)
         .set("dfs.journalnode.sync.format.wait", 1000)
         .build()?;
-    cluster.realm.as_mut().context("no realm")?.kdc().keytab("eve", &["eve/localhost"])?;
+    cluster.kdc()?.keytab("eve", &["eve/localhost"])?;
     let mut open = Site::new();
     for (_, service) in PROTOCOLS_WITH_ACL {
         open.set(format!("security.{service}.protocol.acl"), "*");
@@ -127,7 +128,7 @@ fn secured_cluster(root: &Path) -> Result<HaCluster> {
 
 /// Replaces Hadoop's JournalNode by a restart, or a `journalnode` by a reload.
 fn install_journalnode(
-    cluster: &mut HaCluster,
+    cluster: &mut Cluster,
     index: usize,
     binary: &Path,
     load: &Load,
@@ -157,11 +158,11 @@ fn install_controller(controller: &mut FailoverController, binary: &Path) -> Res
     controller.start()
 }
 
-fn roll(cluster: &HaCluster) -> Result<()> {
+fn roll(cluster: &Cluster) -> Result<()> {
     cluster.client()?.dfsadmin(&["-fs", &cluster.active()?.uri(), "-rollEdits"]).map(drop)
 }
 
-fn rejoin_empty(cluster: &mut HaCluster, index: usize) -> Result<()> {
+fn rejoin_empty(cluster: &mut Cluster, index: usize) -> Result<()> {
     let node = &mut cluster.journalnodes[index];
     let journal = node.journal_dir(NAMESERVICE);
     node.kill()?;
@@ -178,7 +179,7 @@ fn rejoin_empty(cluster: &mut HaCluster, index: usize) -> Result<()> {
 }
 
 /// Checks that an ordinary user can call the active NameNode, but no JournalNode and no controller.
-fn check_access(root: &Path, cluster: &HaCluster) -> Result<()> {
+fn check_access(root: &Path, cluster: &Cluster) -> Result<()> {
     block_on(async {
         for node in &cluster.journalnodes {
             let eve = Caller::kerberos(node.rpc_address(), "eve", root)?;

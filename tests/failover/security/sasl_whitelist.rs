@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
 
 use anyhow::{Result, ensure};
-use system_tests::cluster::{HaCluster, NAMESERVICE};
+use system_tests::cluster::{Cluster, NAMESERVICE};
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::{HdfsClient, JournalNodeKind};
 use tokio::io::copy_bidirectional;
@@ -30,7 +30,7 @@ fn both_daemons_read_the_list_as_hadoop_does() {
         let runtime = Runtime::new()?;
         let mut cluster = secured_cluster(root)?;
         cluster.journalnodes[0].become_kind(JournalNodeKind::Java);
-        cluster.format_zookeeper(0)?;
+        cluster.format_zookeeper(&[])?;
         for (list, expected) in LISTS {
             fs::write(root.join("whitelist"), list)?;
             for node in &mut cluster.journalnodes[..2] {
@@ -77,10 +77,11 @@ fn haadmin_needs_a_listed_host_or_privacy() {
     });
 }
 
-fn secured_cluster(root: &Path) -> Result<HaCluster> {
+fn secured_cluster(root: &Path) -> Result<Cluster> {
     let resolver = "org.apache.hadoop.security.WhitelistBasedResolver";
-    HaCluster::builder(root, &[Rust, Rust])
-        .secure()
+    Cluster::builder(root)
+        .controllers([Rust, Rust])
+        .with_own_realm()
         .set("hadoop.security.saslproperties.resolver.class", resolver)
         .set("hadoop.security.sasl.fixedwhitelist.file", root.join("whitelist").display())
         // The relays' addresses have no host names that match the NameNodes' principal.

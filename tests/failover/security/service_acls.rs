@@ -4,8 +4,8 @@
 use std::net::SocketAddrV4;
 use std::path::Path;
 
-use anyhow::{Context, Result, ensure};
-use system_tests::cluster::{HaBuilder, HaCluster};
+use anyhow::{Result, ensure};
+use system_tests::cluster::{Cluster, ClusterBuilder, Loopback};
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::process::WorkDir;
 
@@ -51,14 +51,15 @@ fn without_kerberos() {
 #[test]
 fn with_kerberos() {
     with_kerberos_client("security::service_acls::with_kerberos", |root| {
-        let mut cluster = builder(root).secure().build()?;
-        cluster.realm.as_mut().context("no realm")?.kdc().keytab("eve", &["eve/localhost"])?;
+        let mut cluster = builder(root).with_own_realm().build()?;
+        cluster.kdc()?.keytab("eve", &["eve/localhost"])?;
         check_daemons(cluster, |address, user| Caller::kerberos(address, user, root))
     });
 }
 
-fn builder(root: &Path) -> HaBuilder {
-    HaCluster::builder(root, &[Rust, Rust])
+fn builder(root: &Path) -> ClusterBuilder<Loopback> {
+    Cluster::builder(root)
+        .controllers([Rust, Rust])
         .set("ha.zookeeper.session-timeout.ms", 15_000)
         .set("dfs.ha.zkfc.rs.http-address", "127.0.0.1:0")
         .set("hadoop.security.authorization", true)
@@ -68,11 +69,11 @@ fn builder(root: &Path) -> HaBuilder {
 }
 
 fn check_daemons(
-    mut cluster: HaCluster,
+    mut cluster: Cluster,
     log_in: impl Fn(SocketAddrV4, &str) -> Result<Caller>,
 ) -> Result<()> {
     cluster.journalnodes[0].start()?;
-    cluster.format_zookeeper(0)?;
+    cluster.format_zookeeper(&[])?;
     cluster.controllers[0].start()?;
     let daemons = [
         ("journalnode", cluster.journalnodes[0].rpc_address(), &JOURNALNODE_SERVICES[..]),

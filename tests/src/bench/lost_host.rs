@@ -11,10 +11,9 @@ use super::rounds::{ClientSettings, SETTLE};
 use super::stopwatch::Stopwatch;
 use super::{Fault, Fencing, Figures, Selection};
 use crate::cluster::{Load, NAMENODES, UserHosts, UserProcess};
-use crate::hadoop::{FailoverControllerKind, JournalNodeKind, Site};
+use crate::hadoop::{FailoverControllerKind, Site};
 use crate::lab::Lab;
 use crate::process::wait_until;
-use crate::ssh::KeyKind;
 
 const NAMESERVICE: &str = "nsd1907";
 
@@ -40,8 +39,8 @@ pub(super) fn measure(
     for (key, value) in &selection.settings {
         site.set(key, value);
     }
-    let mut hosts = UserHosts::create(root, KeyKind::EcdsaPem, &site)?;
-    hosts.format_and_start([kind; 2], JournalNodeKind::Rust, &[])?;
+    let mut hosts = UserHosts::builder(root).controllers([kind; 2]).set_all(&site).build()?;
+    hosts.bring_up()?;
     let acked = root.join("lost.acked");
     let writer = Rc::new(hosts.start_client("writer", &client_site(selection.client, &site)?)?);
     let load =

@@ -12,7 +12,7 @@ use rustix::process::Signal;
 
 use super::stopwatch::Stopwatch;
 use super::{Cost, Figures, Marks, lost_host};
-use crate::cluster::{HaCluster, user};
+use crate::cluster::{Cluster, user};
 use crate::hadoop::FailoverControllerKind;
 
 /// All cases, in the order in which they run.
@@ -72,13 +72,13 @@ pub fn measure(
     if selection.fault == Some(Fault::LoseHost) {
         return lost_host::measure(root, kind, selection);
     }
-    let mut builder = HaCluster::builder(root, &[kind, kind]).with_default_timeouts();
+    let mut builder = Cluster::builder(root).controllers([kind, kind]).with_default_timeouts();
     for (key, value) in &selection.settings {
         builder = builder.set(key, value);
     }
     let mut cluster = builder.build()?;
     cluster.bring_up()?;
-    let load = cluster.start_load(LOAD)?.at_full_pace()?;
+    let load = cluster.start_and_await_load(LOAD)?.at_full_pace()?;
     let mut figures = Figures::default();
     let mut active = 0;
     for (fault, fencing) in CASES {
@@ -109,7 +109,7 @@ pub fn measure(
 
 /// Configures this fencing method on both controllers. The active NameNode's controller starts
 /// first, so that no failover happens.
-fn use_fencing(cluster: &mut HaCluster, fencing: Fencing, active: usize) -> Result<()> {
+fn use_fencing(cluster: &mut Cluster, fencing: Fencing, active: usize) -> Result<()> {
     let Fencing::Shell = fencing else { return Ok(()) };
     let mut site = cluster.site().clone();
     site.set("dfs.ha.fencing.methods", "shell(/bin/true)");
@@ -126,7 +126,7 @@ fn use_fencing(cluster: &mut HaCluster, fencing: Fencing, active: usize) -> Resu
     cluster.controllers[standby].start()
 }
 
-fn strike(cluster: &mut HaCluster, fault: Fault, active: usize, acked: &Path) -> Result<Marks> {
+fn strike(cluster: &mut Cluster, fault: Fault, active: usize, acked: &Path) -> Result<Marks> {
     let log = cluster.namenodes[1 - active].log();
     let next = cluster.namenodes[1 - active].rpc_address();
     let next = Target::new(next.ip().to_string(), next.port());
@@ -160,7 +160,7 @@ fn switch_to(controller: SocketAddrV4) {
 }
 
 /// Measures a controller that has run for a while, and restarts the standby's controller.
-fn cost(cluster: &mut HaCluster, active: usize, standby: usize) -> Result<Cost> {
+fn cost(cluster: &mut Cluster, active: usize, standby: usize) -> Result<Cost> {
     let pid = cluster.controllers[active].daemon()?.pid();
     let status = fs::read_to_string(format!("/proc/{pid}/status"))?;
     let controller = &mut cluster.controllers[standby];

@@ -42,7 +42,9 @@ impl Run {
     }
 
     fn start(root: &Path, seed: u64, rounds: usize) -> Result<Self> {
-        let hosts = UserHosts::bring_up(root, &impatient())?;
+        let mut hosts =
+            UserHosts::builder(root).with_disks_and_clocks().set_all(&impatient()).build()?;
+        hosts.bring_up()?;
         let clients = Clients::start(hosts.client(), root)?;
         clients.await_more(PROGRESS_OPERATIONS)?;
         let testbed = Testbed::adopt(hosts);

@@ -155,7 +155,7 @@ impl Daemon {
 
     /// Adds the end of this process's log to `error`.
     pub fn explain(&self, error: anyhow::Error) -> anyhow::Error {
-        error.context(format!("end of {}:\n{}", self.log.display(), tail(&self.log)))
+        explain_with_log(error, &self.log)
     }
 
     /// Returns the log file.
@@ -195,6 +195,11 @@ fn append(log: &Path) -> Result<Stdio> {
     }
     let file = OpenOptions::new().create(true).append(true).open(log);
     Ok(file.with_context(|| format!("open {}", log.display()))?.into())
+}
+
+/// Adds the end of a log file to an error.
+pub(crate) fn explain_with_log(error: anyhow::Error, log: &Path) -> anyhow::Error {
+    error.context(format!("end of {}:\n{}", log.display(), tail(log)))
 }
 
 fn tail(log: &Path) -> String {

@@ -7,6 +7,7 @@ mod wait;
 mod work_dir;
 
 pub(crate) use compiler::compile_c;
+pub(crate) use daemon::explain_with_log;
 pub use daemon::{Daemon, run_to_end};
 pub use shared::{PortLease, Shared};
 pub use wait::{Launcher, start_time, wait_until};

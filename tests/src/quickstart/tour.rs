@@ -9,7 +9,7 @@ use failover::zookeeper::ledger::FailoverRecord;
 
 use super::{Commands, Front, Timeline};
 use crate::cluster::{Load, UserHosts};
-use crate::hadoop::{FailoverControllerKind, JournalNodeKind, Site};
+use crate::hadoop::{FailoverControllerKind, JournalNodeKind};
 use crate::inspect::JournalDir;
 use crate::process::wait_until;
 use crate::ssh::KeyKind;
@@ -48,9 +48,10 @@ impl Tour {
     /// Starts a cluster from nothing, in the order of the user's notes.
     pub fn start(folder: &Path) -> Result<Self> {
         say("creating six hosts on this machine: node1, node2, node3, nn01, nn02, client");
-        let mut more = Site::new();
-        more.set(STATUS_HTTP_ADDRESS, format!("0.0.0.0:{CONTROLLER_PORT}"));
-        let hosts = UserHosts::create(folder, KeyKind::RsaOpenSsh, &more)?;
+        let hosts = UserHosts::builder(folder)
+            .ssh_key(KeyKind::RsaOpenSsh)
+            .set(STATUS_HTTP_ADDRESS, format!("0.0.0.0:{CONTROLLER_PORT}"))
+            .build()?;
         let roles = hosts.zookeeper_roles()?;
         let roles: Vec<_> = roles.iter().map(|(name, role)| format!("{name} {role}")).collect();
         say(&format!("ZooKeeper is running: {}", roles.join(", ")));
@@ -105,9 +106,11 @@ impl Tour {
     /// Starts a cluster with only Hadoop's daemons, and runs until this process is killed.
     pub fn keep_javas(folder: &Path) -> Result<()> {
         say("creating six hosts on this machine, with Hadoop's JournalNodes and ZKFCs");
-        // This is the only key type that both Hadoop's sshfence and a current sshd support.
-        let mut hosts = UserHosts::create(folder, KeyKind::EcdsaPem, &Site::new())?;
-        hosts.format_and_start([FailoverControllerKind::Java; 2], JournalNodeKind::Java, &[])?;
+        let mut hosts = UserHosts::builder(folder)
+            .journalnodes([JournalNodeKind::Java; 3])
+            .controllers([FailoverControllerKind::Java; 2])
+            .build()?;
+        hosts.bring_up()?;
         hosts.start_datanode("node1")?;
         let commands = Commands::write_for_javas(folder, &hosts)?;
         let page = hosts.lab.host("client")?.forward(CONTROLLER_PORT)?;
@@ -205,7 +208,7 @@ impl Tour {
         ensure!(output.is_empty(), "hdfs dfs -get: {output}");
         ensure!(fs::read(&read)? == fs::read(file)?, "{FILE} differs from the uploaded file");
         say(&format!("{FILE} is identical to the uploaded file"));
-        self.hosts.client().dfsadmin(&["-fs", "hdfs://nn02:8020", "-rollEdits"])?;
+        self.hosts.roll_at("nn02")?;
         let segments = JournalDir::ensure_equal(&self.hosts.journal_dirs()?)?;
         ensure!(segments > 0, "no finalized segment exists on more than one JournalNode");
         say("the finalized segments are identical on all JournalNodes");

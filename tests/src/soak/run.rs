@@ -37,7 +37,9 @@ impl Run {
     /// means that the cluster could not be set up. If the cluster stops making progress, the report
     /// records a fault.
     pub fn soak(root: &Path, length: Duration) -> Result<Report> {
-        let hosts = UserHosts::bring_up(root, &purging())?;
+        let mut hosts =
+            UserHosts::builder(root).with_disks_and_clocks().set_all(&purging()).build()?;
+        hosts.bring_up()?;
         let clients = Clients::start(hosts.client(), root)?;
         clients.await_more(PROGRESS_OPERATIONS)?;
         let (figures, report, begun) = (BTreeMap::new(), Report::default(), Instant::now());

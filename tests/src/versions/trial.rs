@@ -6,7 +6,7 @@ use anyhow::{Context, Result, ensure};
 use rustix::process::Signal;
 
 use super::{Row, Take};
-use crate::cluster::{HaCluster, Load, NAMESERVICE};
+use crate::cluster::{Cluster, Load, NAMESERVICE};
 use crate::hadoop::{FENCE_BY_COMMAND, FailoverControllerKind, JournalNodeKind, Release};
 use crate::inspect::JournalDir;
 use crate::process::wait_until;
@@ -19,7 +19,7 @@ const HEALTH_TIMEOUT_MS: u32 = 15_000;
 /// The cluster on which the steps run. It is under load as soon as it has a client.
 #[derive(Debug)]
 pub struct Trial {
-    cluster: HaCluster,
+    cluster: Cluster,
     journalnode: JournalNodeKind,
     /// The index of the active NameNode.
     active: usize,
@@ -34,9 +34,10 @@ impl Trial {
             FailoverControllerKind::Java => JournalNodeKind::Java,
             FailoverControllerKind::Rust => JournalNodeKind::Rust,
         };
-        let cluster = HaCluster::builder(root, &[kind; 2])
+        let cluster = Cluster::builder(root)
+            .controllers([kind; 2])
             .release(release)
-            .journalnodes(journalnode)
+            .journalnodes([journalnode; 3])
             .set("ha.zookeeper.session-timeout.ms", SESSION_TIMEOUT_MS)
             .set("ha.health-monitor.rpc-timeout.ms", HEALTH_TIMEOUT_MS)
             .build()?;
@@ -50,7 +51,7 @@ impl Trial {
 
     /// Runs `-formatZK`, even if the lock of an exited Hadoop ZKFC still exists.
     fn format_zookeeper(&mut self) -> Result<()> {
-        self.cluster.format_zookeeper_with(0, &["-force", "-force"])
+        self.cluster.format_zookeeper(&["-force", "-force"])
     }
 
     /// Starts nn1 and its controller, then nn2 from a copy of nn1's fsimage, and then the client
@@ -67,7 +68,7 @@ impl Trial {
         cluster.await_state(1, "standby")?;
         cluster.start_witness();
         self.active = 0;
-        self.load = Some(self.cluster.start_load(load)?);
+        self.load = Some(self.cluster.start_and_await_load(load)?);
         Ok(())
     }
 
@@ -175,7 +176,7 @@ fn kill_journalnode(trial: &mut Trial) -> Result<()> {
 fn rejoin(trial: &mut Trial) -> Result<()> {
     trial.cluster.journalnodes[0].start()?;
     trial.await_writes()?;
-    trial.cluster.roll(trial.active)?;
+    trial.cluster.roll_at(trial.active)?;
     JournalDir::await_in_sync(&trial.cluster.journal_dirs())?;
     trial.await_writes()
 }

@@ -11,7 +11,6 @@ use system_tests::cluster::{NAMENODES, QUORUM, UserHosts};
 use system_tests::hadoop::FailoverControllerKind::{self, Java, Rust};
 use system_tests::hadoop::{JournalNodeKind, Site, http_body};
 use system_tests::process::{Daemon, wait_until};
-use system_tests::ssh::KeyKind;
 use test_support::namenode::FakeNameNode;
 use tokio::runtime::Runtime;
 
@@ -114,7 +113,9 @@ impl MeasuredCluster {
         nameservices.push(MEASURED.to_owned());
         let mut site = Site::with_self_fencing();
         site.extend(&federation_site(&nameservices, &places));
-        let mut hosts = UserHosts::create_with_default_ticks(root, KeyKind::EcdsaPem, &site)?;
+        let journalnodes = if kind == Java { JournalNodeKind::Java } else { JournalNodeKind::Rust };
+        let builder = UserHosts::builder(root).with_default_ticks();
+        let mut hosts = builder.journalnodes([journalnodes; 3]).set_all(&site).build()?;
         // By default, Hadoop's daemons cache their metrics for 10 s.
         fs::write(hosts.conf().join("hadoop-metrics2.properties"), "*.period=1\n")?;
         start_measured(&mut hosts, kind)?;
@@ -243,11 +244,9 @@ impl MeasuredCluster {
     }
 }
 
-/// Unlike [`UserHosts::format_and_start`], names the nameservice and does not log in with SSH.
+/// Unlike [`UserHosts::bring_up`], names the nameservice and does not log in with SSH.
 fn start_measured(hosts: &mut UserHosts, kind: FailoverControllerKind) -> Result<()> {
-    let journalnodes = if kind == Java { JournalNodeKind::Java } else { JournalNodeKind::Rust };
-    QUORUM.into_iter().try_for_each(|host| hosts.start_journalnode_of(journalnodes, host))?;
-    QUORUM.into_iter().try_for_each(|host| hosts.await_journalnode(host))?;
+    hosts.start_journalnodes()?;
     hosts.controller_command("nn01", Rust, &["-formatZK"])?;
     hosts.namenode_command("nn01", &["-format"])?;
     let from = hosts.lab.host("nn01")?.var_hadoop().join("dfs");

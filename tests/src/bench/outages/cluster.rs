@@ -16,7 +16,6 @@ use super::Setup;
 use crate::cluster::{NAMENODES, QUORUM, UserHosts, UserProcess, ZOOKEEPERS};
 use crate::hadoop::{HdfsClient, Release, Site, jmx_bean};
 use crate::process::{Daemon, built_binary};
-use crate::ssh::KeyKind;
 
 const NAMENODE_HTTP_PORT: u16 = 50070;
 
@@ -40,9 +39,14 @@ pub(super) struct SupervisedCluster {
 impl SupervisedCluster {
     pub(super) fn start(root: &Path, release: Release, setup: Setup) -> Result<Self> {
         let site = setup.site(release)?;
-        let mut hosts = UserHosts::create_with_default_ticks(root, KeyKind::EcdsaPem, &site)?;
         let (controller, journalnode) = setup.daemons();
-        hosts.format_and_start([controller; 2], journalnode, &[])?;
+        let mut hosts = UserHosts::builder(root)
+            .with_default_ticks()
+            .journalnodes([journalnode; 3])
+            .controllers([controller; 2])
+            .set_all(&site)
+            .build()?;
+        hosts.bring_up()?;
         QUORUM.into_iter().try_for_each(|host| hosts.start_datanode(host))?;
         // A NameNode that has at least two blocks stays in safe mode after a restart.
         hosts.client().dfs(&["-put", "/etc/hosts", "/etc/passwd", "/"])?;

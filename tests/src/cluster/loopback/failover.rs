@@ -1,68 +1,41 @@
+//! The methods of a cluster on loopback that has controllers.
+
 use std::cell::OnceCell;
-use std::ops::{Deref, DerefMut};
-use std::path::Path;
-use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use failover::types::ActiveNode;
 
-use super::{Coordination, ElectorZnodes, HaBuilder, Realm, Witness};
-use crate::cluster::{Cluster, Load, NAMESERVICE};
-use crate::hadoop::{FailoverController, FailoverControllerKind, NameNode};
+use super::coordination::Coordination;
+use super::realm::Realm;
+use super::witness::Witness;
+use super::{Cluster, NAMESERVICE};
+use crate::cluster::{ElectorZnodes, Load, startup};
+use crate::hadoop::{FailoverControllerKind, NameNode};
 use crate::inspect::JournalDir;
-use crate::process::{Daemon, wait_until};
+use crate::kerberos::Kdc;
+use crate::process::Daemon;
 use crate::ssh::Sshd;
 
-/// Timeout for a failover on a busy machine, including all of Hadoop's retries.
-const FAILOVER_TIMEOUT: Duration = Duration::from_secs(90);
+const NO_CONTROLLERS: &str = "the cluster was built without controllers";
 
-/// A cluster whose NameNodes have a failover controller each. Everything dies when it is dropped.
+/// The servers that only automatic failover needs.
 #[derive(Debug)]
-pub struct HaCluster {
-    pub(super) cluster: Cluster,
-    pub(super) witness: Option<Witness>,
+pub(super) struct FailoverServers {
     pub(super) znodes: OnceCell<ElectorZnodes>,
     pub(super) credentials: Option<String>,
-    /// All identities, if the cluster is secure.
-    pub realm: Option<Realm>,
-    /// The controller of each NameNode.
-    pub controllers: Vec<FailoverController>,
-    /// ZooKeeper.
-    pub coordination: Coordination,
+    pub(super) realm: Option<Realm>,
+    pub(super) coordination: Coordination,
     /// The server that `sshfence` logs in to.
-    pub sshd: Sshd,
+    pub(super) _sshd: Sshd,
 }
 
-impl Deref for HaCluster {
-    type Target = Cluster;
-
-    fn deref(&self) -> &Cluster {
-        &self.cluster
-    }
-}
-
-impl DerefMut for HaCluster {
-    fn deref_mut(&mut self) -> &mut Cluster {
-        &mut self.cluster
-    }
-}
-
-impl HaCluster {
-    /// Returns a cluster that keeps everything under `root`, with a NameNode per controller.
-    pub fn builder(root: &Path, controllers: &[FailoverControllerKind]) -> HaBuilder {
-        HaBuilder::new(root, controllers)
-    }
-
-    /// Starts everything, and waits until nn1 is active, all other NameNodes are standbys in the
-    /// election, and all JournalNodes are in sync.
-    pub fn bring_up(&mut self) -> Result<()> {
-        self.start_namenodes()?;
-        self.format_zookeeper(0)?;
-        self.controllers[0].start()?;
+impl Cluster {
+    /// Starts the controllers of the running NameNodes. Waits until nn1 is active, and all other
+    /// NameNodes are standbys in the election.
+    pub(super) fn start_controllers(&mut self) -> Result<()> {
+        self.format_zookeeper(&[])?;
+        startup::elect_first_namenode(self, |cluster, index| cluster.controllers[index].start())?;
         self.await_active(0)?;
-        for controller in &mut self.controllers[1..] {
-            controller.start()?;
-        }
         for (index, controller) in self.controllers.iter().enumerate().skip(1) {
             let joined = match controller.kind() {
                 FailoverControllerKind::Java => "to standby state",
@@ -70,14 +43,6 @@ impl HaCluster {
             };
             self.await_logged(index, joined)?;
         }
-        self.await_all_in_sync()
-    }
-
-    /// Starts everything but the controllers on copies of folders that were formatted once. All
-    /// NameNodes are standby.
-    pub fn start_namenodes(&mut self) -> Result<()> {
-        self.cluster.start_namenodes()?;
-        self.start_witness();
         Ok(())
     }
 
@@ -103,69 +68,57 @@ impl HaCluster {
         Ok(())
     }
 
-    /// Runs `-formatZK` with the controller of that index.
-    pub fn format_zookeeper(&self, index: usize) -> Result<()> {
-        self.format_zookeeper_with(index, &[])
+    /// Runs `-formatZK` with the controller of nn1, and with additional arguments.
+    pub fn format_zookeeper(&self, args: &[&str]) -> Result<()> {
+        startup::format_zookeeper(self, args)
     }
 
-    /// Like [`Self::format_zookeeper`], with additional arguments.
-    pub fn format_zookeeper_with(&self, index: usize, arguments: &[&str]) -> Result<()> {
-        let arguments = [&["-formatZK", "-nonInteractive"], arguments].concat();
-        let status = self.controllers[index].run(&arguments)?;
-        ensure!(status.success(), "-formatZK: {status}\n{}", self.controllers[index].logged()?);
-        Ok(())
+    /// Returns the controllers' connection string for ZooKeeper.
+    pub fn zookeeper_quorum(&self) -> Result<String> {
+        Ok(self.servers()?.coordination.quorum())
+    }
+
+    /// Returns the KDC of a cluster that has its own realm.
+    pub fn kdc(&mut self) -> Result<&mut Kdc> {
+        let realm = self.servers.as_mut().context(NO_CONTROLLERS)?.realm.as_mut();
+        Ok(realm.context("the cluster was built without its own realm")?.kdc())
     }
 
     /// Opens a separate session for reading the controllers' znodes.
     pub fn look_at_znodes(&self) -> Result<ElectorZnodes> {
-        let quorum = self.coordination.quorum();
-        ElectorZnodes::connect(&quorum, NAMESERVICE, self.credentials.as_deref())
+        let credentials = self.servers()?.credentials.as_deref();
+        ElectorZnodes::connect(&self.zookeeper_quorum()?, NAMESERVICE, credentials)
     }
 
     /// Returns the controllers' znodes, read through a shared session.
     pub fn znodes(&self) -> Result<&ElectorZnodes> {
-        if let Some(known) = self.znodes.get() {
+        let znodes = &self.servers()?.znodes;
+        if let Some(known) = znodes.get() {
             return Ok(known);
         }
         let opened = self.look_at_znodes()?;
-        Ok(self.znodes.get_or_init(|| opened))
-    }
-
-    /// Starts a client that writes under `/load/<name>` until it is stopped, and waits for its
-    /// first operations.
-    pub fn start_load(&self, name: &str) -> Result<Load> {
-        let load = self.cluster.start_load(name)?;
-        load.await_more(30)?;
-        Ok(load)
+        Ok(znodes.get_or_init(|| opened))
     }
 
     /// Waits until a NameNode is active, its controller holds the lock, and the breadcrumb names
     /// it: the whole of a failover.
     pub fn await_active(&self, index: usize) -> Result<()> {
-        let what = format!("{} to be active", self.namenodes[index].id());
-        wait_until(&what, FAILOVER_TIMEOUT, || {
-            let state = self.namenodes[index].state()?;
+        let namenode = &self.namenodes[index];
+        startup::await_controllers(self, &format!("{} to be active", namenode.id()), || {
+            let state = namenode.state()?;
             ensure!(state == "active", "it is {state}");
-            self.ensure_owned_by(index).map(Some)
+            self.ensure_owned_by(index)
         })
-        .map_err(|error| self.explain(error))
     }
 
     /// Waits until a NameNode is in that state.
     pub fn await_state(&self, index: usize, state: &str) -> Result<()> {
-        let what = format!("{} to be {state}", self.namenodes[index].id());
-        let namenode = &self.namenodes[index];
-        wait_until(&what, FAILOVER_TIMEOUT, || Ok((namenode.state()? == state).then_some(())))
-            .map_err(|error| self.explain(error))
+        startup::await_state(self, self.namenodes[index].id(), state)
     }
 
     /// Waits until a controller's log contains `what`.
     pub fn await_logged(&self, controller: usize, what: &str) -> Result<()> {
-        let controller = &self.controllers[controller];
-        wait_until(&format!("\"{what}\" in the log"), FAILOVER_TIMEOUT, || {
-            Ok(controller.logged()?.contains(what).then_some(()))
-        })
-        .map_err(|error| self.explain(error))
+        startup::await_logged(self, &self.controllers[controller].log(), what)
     }
 
     /// Fails unless lock and breadcrumb name this NameNode, its port and its controller's.
@@ -184,18 +137,13 @@ impl HaCluster {
         Ok(())
     }
 
-    /// Rolls the edit log of the active NameNode, whose index is `active`.
-    pub fn roll(&self, active: usize) -> Result<()> {
-        self.client()?.dfsadmin(&["-fs", &self.namenodes[active].uri(), "-rollEdits"]).map(drop)
-    }
-
     /// Stops the load, and fails unless every operation that was acknowledged is there, the
     /// copies of the journal are equal, and there were never two active NameNodes.
     pub fn conclude(&mut self, load: &Load, active: usize) -> Result<()> {
         load.await_more(30)?;
         load.stop()?;
         load.ensure_all_there(&self.namenodes[active].uri())?;
-        self.roll(active)?;
+        self.roll_at(active)?;
         ensure!(
             JournalDir::ensure_equal(&self.journal_dirs())? > 0,
             "no segment is on two JournalNodes"
@@ -203,13 +151,7 @@ impl HaCluster {
         self.witness.as_mut().context("the witness starts with the NameNodes")?.conclude()
     }
 
-    fn explain(&self, error: anyhow::Error) -> anyhow::Error {
-        let logs = self.controllers.iter().map(|controller| {
-            let text = controller.logged().unwrap_or_default();
-            let lines: Vec<&str> = text.lines().filter(|line| line.len() < 600).collect();
-            let tail = lines[lines.len().saturating_sub(25)..].join("\n");
-            format!("\n{}:\n{tail}", controller.log().display())
-        });
-        error.context(format!("ends of the controllers' logs:{}", logs.collect::<String>()))
+    fn servers(&self) -> Result<&FailoverServers> {
+        self.servers.as_ref().context(NO_CONTROLLERS)
     }
 }

@@ -9,7 +9,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use parking_lot::Mutex;
 
-use crate::cluster::{NAMESERVICE, base_site, test_pace};
+use super::{Cluster, NAMESERVICE};
+use crate::cluster::startup;
 use crate::hadoop::{JournalNode, JournalNodeKind, NameNode, Release, Version};
 
 /// The lock file, which exists only while a daemon runs.
@@ -23,7 +24,7 @@ struct Formatted {
 }
 
 /// Gives all of these nodes the folders of a formatted cluster. None may run.
-pub(crate) fn lay_out(
+pub(super) fn lay_out(
     release: Release,
     namenodes: &[NameNode],
     journalnodes: &[JournalNode],
@@ -51,26 +52,16 @@ impl Formatted {
     /// Formats a NameNode with a JournalNode of each kind.
     fn make(release: Release) -> Result<Self> {
         let root = tempfile::tempdir()?;
-        // Without a second NameNode, Hadoop would not use the JournalNodes.
-        let namenodes = [NameNode::new("nn1", root.path())?, NameNode::new("nn2", root.path())?];
-        let mut journalnodes = Vec::new();
-        for kind in [JournalNodeKind::Java, JournalNodeKind::Rust] {
-            journalnodes.push(JournalNode::new(&format!("jn-{kind}"), kind, root.path())?);
-        }
-        let mut site = base_site(&journalnodes, &namenodes);
-        site.extend(&test_pace());
-        site.with_release(release);
-        namenodes[0].configure(&site)?;
-        journalnodes.iter().try_for_each(|node| node.configure(&site))?;
-        journalnodes.iter_mut().try_for_each(JournalNode::spawn)?;
-        journalnodes.iter_mut().try_for_each(JournalNode::await_serving)?;
-        namenodes[0].run(&["-format", "-nonInteractive"])?;
+        let kinds = [JournalNodeKind::Java, JournalNodeKind::Rust];
+        let mut cluster =
+            Cluster::builder(root.path()).journalnodes(kinds).release(release).build()?;
+        startup::format_namespace(&mut cluster)?;
         let mut journals = Vec::new();
-        for node in &mut journalnodes {
+        for node in &mut cluster.journalnodes {
             node.terminate()?;
             journals.push((node.kind(), Folder::read(node.journal_dir(NAMESERVICE).root())?));
         }
-        Ok(Self { namenode: Folder::read(&namenodes[0].name_dir())?, journals })
+        Ok(Self { namenode: Folder::read(&cluster.namenodes[0].name_dir())?, journals })
     }
 }
 

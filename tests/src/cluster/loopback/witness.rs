@@ -18,7 +18,7 @@ const SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
 /// or a hung request ends the span. Overlapping spans therefore prove split-brain, however slow
 /// this machine is.
 #[derive(Debug)]
-pub struct Witness {
+pub(super) struct Witness {
     stop: Arc<AtomicBool>,
     samplers: Vec<JoinHandle<()>>,
     spans: Arc<Mutex<Vec<Span>>>,
@@ -35,7 +35,7 @@ struct Span {
 
 impl Witness {
     /// Watches the NameNodes that serve HTTP there.
-    pub fn start(namenodes: Vec<SocketAddrV4>) -> Self {
+    pub(super) fn start(namenodes: Vec<SocketAddrV4>) -> Self {
         let (stop, spans) = (Arc::new(AtomicBool::new(false)), Arc::default());
         let mut samplers = Vec::new();
         for (namenode, http) in namenodes.into_iter().enumerate() {
@@ -46,7 +46,7 @@ impl Witness {
     }
 
     /// Stops asking. Fails if two NameNodes were active at the same time, or none ever was.
-    pub fn conclude(&mut self) -> Result<()> {
+    pub(super) fn conclude(&mut self) -> Result<()> {
         self.stop.store(true, Ordering::Relaxed);
         for sampler in self.samplers.drain(..) {
             ensure!(sampler.join().is_ok(), "the witness lost its voice");

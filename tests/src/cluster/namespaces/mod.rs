@@ -1,16 +1,14 @@
+//! The backend on which each host has its own network namespace.
+
+mod build;
 mod host_faults;
 mod processes;
+mod site;
 mod slow_disk;
-
-pub use host_faults::{HostClock, JournalDisk};
-pub use processes::{Restart, UserProcess};
-pub(crate) use slow_disk::ZooKeeperDisk;
-pub use slow_disk::compile_sync_delay;
+mod zookeeper;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::net::SocketAddrV4;
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::rc::Rc;
@@ -19,16 +17,20 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use rustix::process::Pid;
 
-use crate::hadoop::FailoverControllerKind::Rust;
-use crate::hadoop::{
-    FailoverControllerKind, HdfsClient, JournalNodeKind, NameNode, Site, java, write_log4j,
-    zookeeper,
-};
+use self::site::write_conf;
+use super::startup::{self, Backend, namenode_id};
+use crate::hadoop::{FailoverControllerKind, HdfsClient, JournalNodeKind, NameNode, Site, java};
 use crate::inspect::JournalDir;
 use crate::lab::Lab;
 use crate::process::{Daemon, built_binary, run_to_end, wait_until};
-use crate::ssh::{KeyKind, KeyPair, Sshd};
-use crate::zookeeper::mode;
+use crate::ssh::Sshd;
+
+pub use build::Namespaces;
+pub use host_faults::{HostClock, JournalDisk};
+pub use processes::{Restart, UserProcess};
+pub(crate) use slow_disk::ZooKeeperDisk;
+pub use slow_disk::compile_sync_delay;
+pub(crate) use zookeeper::{ZOOKEEPER_PORT, ZOOKEEPERS};
 
 /// The hosts with a JournalNode.
 pub const QUORUM: [&str; 3] = ["node1", "node2", "node3"];
@@ -36,17 +38,15 @@ pub const QUORUM: [&str; 3] = ["node1", "node2", "node3"];
 /// The name that stands for all of them.
 pub const JOURNALS: &str = "journals";
 
-/// The ZooKeeper hosts, ordered by server ID. The last one is an observer.
-pub(crate) const ZOOKEEPERS: [&str; 4] = ["node1", "node2", "node3", "nn01"];
-
 /// The hosts with a NameNode, its controller and an sshd.
 pub const NAMENODES: [&str; 2] = ["nn01", "nn02"];
-
-pub(crate) const ZOOKEEPER_PORT: u16 = 2181;
 
 const DATANODE: &str = "org.apache.hadoop.hdfs.server.datanode.DataNode";
 
 const STEP_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// Timeout for the syncers to fetch the segments that a JournalNode missed.
+const SYNC_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A user's five hosts with the user's own site files, and a sixth for the client: ZooKeeper and
 /// JournalNodes on node1 to node3, NameNodes, controllers and sshd on nn01 and nn02, and an
@@ -55,74 +55,79 @@ const STEP_TIMEOUT: Duration = Duration::from_secs(120);
 #[derive(Debug)]
 pub struct UserHosts {
     conf: PathBuf,
+    /// The builder's kinds. A method that starts a single daemon ignores them, so that a scenario
+    /// can migrate a host.
+    journalnode_kinds: Vec<JournalNodeKind>,
+    controller_kinds: Vec<FailoverControllerKind>,
     client: Rc<HdfsClient>,
-    pub(super) zookeepers: BTreeMap<String, Daemon>,
-    pub(super) journalnodes: BTreeMap<String, Daemon>,
-    pub(super) datanodes: Vec<Daemon>,
-    pub(super) namenodes: BTreeMap<String, Daemon>,
-    pub(super) controllers: BTreeMap<String, Daemon>,
-    pub(super) sshds: BTreeMap<&'static str, Sshd>,
+    zookeepers: BTreeMap<String, Daemon>,
+    journalnodes: BTreeMap<String, Daemon>,
+    datanodes: Vec<Daemon>,
+    namenodes: BTreeMap<String, Daemon>,
+    controllers: BTreeMap<String, Daemon>,
+    sshds: BTreeMap<&'static str, Sshd>,
     /// The network between the hosts. It is dropped last, because that removes the namespaces.
     pub lab: Lab,
 }
 
+impl Backend for UserHosts {
+    const FAILOVER_TIMEOUT: Duration = STEP_TIMEOUT;
+
+    fn journalnode_count(&self) -> usize {
+        QUORUM.len()
+    }
+
+    fn controller_count(&self) -> usize {
+        NAMENODES.len()
+    }
+
+    fn spawn_journalnode(&mut self, index: usize) -> Result<()> {
+        self.start_journalnode_of(self.journalnode_kinds[index], QUORUM[index])
+    }
+
+    fn await_journalnode_serving(&mut self, index: usize) -> Result<()> {
+        self.await_journalnode(QUORUM[index])
+    }
+
+    fn run_first_namenode(&self, args: &[&str]) -> Result<()> {
+        self.namenode_command(NAMENODES[0], args)
+    }
+
+    fn run_first_controller(&self, args: &[&str]) -> Result<()> {
+        self.controller_command(NAMENODES[0], self.controller_kinds[0], args)
+    }
+
+    fn state_of(&self, id: &str) -> Result<String> {
+        Ok(self.client.haadmin(&["-getServiceState", id])?.trim().to_owned())
+    }
+
+    fn controller_logs(&self) -> Vec<PathBuf> {
+        self.controllers.values().map(|daemon| daemon.log().to_owned()).collect()
+    }
+}
+
 impl UserHosts {
-    /// Creates the hosts and starts sshd and ZooKeeper. The files are the user's byte for byte,
-    /// unless there is something to add to them. `/root/.ssh/id_rsa` is a key of that kind.
-    pub fn create(root: &Path, key: KeyKind, more: &Site) -> Result<Self> {
-        Self::create_with_ticks(root, key, more, SHORT_TICKS, &[])
+    /// Formats and starts everything. Waits until nn1 is active and nn2 is standby.
+    pub fn bring_up(&mut self) -> Result<()> {
+        self.format()?;
+        self.start_namenodes(&[])
     }
 
-    /// Like [`Self::create`], with ZooKeeper's usual tick of two seconds.
-    pub fn create_with_default_ticks(root: &Path, key: KeyKind, more: &Site) -> Result<Self> {
-        Self::create_with_ticks(root, key, more, DEFAULT_TICKS, &[])
+    /// Formats ZooKeeper, the journals and nn01, and carries the folder of nn01 over to nn02. The
+    /// JournalNodes keep running.
+    pub fn format(&mut self) -> Result<()> {
+        startup::format_zookeeper(self, &[])?;
+        startup::format_namespace(self)?;
+        self.carry_over(NAMENODES[0], NAMENODES[1])
     }
 
-    /// Like [`Self::create_with_default_ticks`], with further hosts that only run an sshd.
-    pub fn create_with_spares(root: &Path, spares: &[&'static str], more: &Site) -> Result<Self> {
-        Self::create_with_ticks(root, KeyKind::EcdsaPem, more, DEFAULT_TICKS, spares)
-    }
-
-    fn create_with_ticks(
-        root: &Path,
-        key: KeyKind,
-        more: &Site,
-        ticks: &str,
-        spares: &[&'static str],
-    ) -> Result<Self> {
-        let conf = root.join("conf");
-        write_conf(&conf, more)?;
-        let hosts = [&QUORUM[..], &NAMENODES, &["client"], spares].concat();
-        let lab = Lab::create(root, &hosts)?;
-        lab.name_together(JOURNALS, &QUORUM)?;
-        let key = KeyPair::generate(&root.join("ssh"), CONTROLLERS_KEY, key)?;
-        let mut sshds = BTreeMap::new();
-        for &name in NAMENODES.iter().chain(spares) {
-            let host = lab.host(name)?;
-            let home = host.home().join(".ssh");
-            fs::create_dir_all(&home)?;
-            fs::set_permissions(&home, fs::Permissions::from_mode(0o700))?;
-            fs::copy(key.private(), home.join(CONTROLLERS_KEY))?;
-            sshds.insert(
-                name,
-                Sshd::on_host(&host.launcher(), &root.join(name).join("sshd"), &[&key])?,
-            );
-        }
-        let client = lab.host("client")?;
-        let client = HdfsClient::start(&client.launcher(), &conf, &client.log("client"))?;
-        let mut hosts = Self {
-            conf,
-            client: Rc::new(client),
-            zookeepers: BTreeMap::new(),
-            journalnodes: BTreeMap::new(),
-            datanodes: Vec::new(),
-            namenodes: BTreeMap::new(),
-            controllers: BTreeMap::new(),
-            sshds,
-            lab,
-        };
-        hosts.set_up_zookeeper(ticks)?;
-        Ok(hosts)
+    /// Starts the NameNodes with these arguments, and controllers of the builder's kinds. Waits until
+    /// nn1 is active and nn2 is standby.
+    pub fn start_namenodes(&mut self, args: &[&str]) -> Result<()> {
+        startup::elect_first_namenode(self, |hosts, index| {
+            hosts.start_namenode_with(NAMENODES[index], args)?;
+            hosts.start_controller(NAMENODES[index], hosts.controller_kinds[index])
+        })
     }
 
     /// Returns the folder of the site files.
@@ -158,50 +163,9 @@ impl UserHosts {
         HdfsClient::start(&host.launcher(), &conf, &host.log(name))
     }
 
-    /// Starts all ZooKeeper servers and does not wait.
-    fn start_zookeeper(&mut self) -> Result<()> {
-        ZOOKEEPERS.into_iter().try_for_each(|name| self.start_zookeeper_server(name))
-    }
-
-    pub(super) fn start_zookeeper_server(&mut self, name: &str) -> Result<()> {
-        let launcher = ZooKeeperDisk::of(self.lab.host(name)?).prepare_launcher()?;
-        let mut command = zookeeper(&launcher, &self.conf)?;
-        command.arg("/var/hadoop/zoo.cfg");
-        self.zookeepers.insert(name.to_owned(), self.spawn(name, "zookeeper", command)?);
-        Ok(())
-    }
-
-    /// Whether any ZooKeeper server serves clients.
-    pub(crate) fn has_zookeeper(&self) -> bool {
-        QUORUM.into_iter().any(|name| zookeeper_role(&self.lab, name).is_ok())
-    }
-
-    fn set_up_zookeeper(&mut self, ticks: &str) -> Result<()> {
-        for (index, name) in ZOOKEEPERS.into_iter().enumerate() {
-            let host = self.lab.host(name)?;
-            let data = host.var_hadoop().join("zookeeper");
-            fs::create_dir_all(&data)?;
-            fs::write(data.join("myid"), (index + 1).to_string())?;
-            fs::write(host.var_hadoop().join("zoo.cfg"), zoo_cfg(&ZOOKEEPERS, ticks))?;
-        }
-        self.start_zookeeper()?;
-        for (name, daemon) in &mut self.zookeepers {
-            // A server listens before it has a leader, and a controller tries to connect once.
-            let role = || zookeeper_role(&self.lab, name).map(Some);
-            daemon.await_ready("in the quorum", STEP_TIMEOUT, role)?;
-        }
-        Ok(())
-    }
-
-    /// Starts `journalnode` on all JournalNode hosts, and waits until they serve.
+    /// Starts JournalNodes of the builder's kinds, and waits until they serve.
     pub fn start_journalnodes(&mut self) -> Result<()> {
-        self.start_journalnodes_of(JournalNodeKind::Rust)
-    }
-
-    /// Starts the JournalNodes and waits for them.
-    fn start_journalnodes_of(&mut self, kind: JournalNodeKind) -> Result<()> {
-        QUORUM.into_iter().try_for_each(|name| self.start_journalnode_of(kind, name))?;
-        QUORUM.into_iter().try_for_each(|name| self.await_journalnode(name))
+        startup::start_journalnodes(self)
     }
 
     /// Starts `journalnode` on one host, without waiting.
@@ -342,16 +306,6 @@ impl UserHosts {
         Ok(printed)
     }
 
-    /// Returns the role of each ZooKeeper server by its host: `leader`, `follower` or `observer`.
-    pub fn zookeeper_roles(&self) -> Result<Vec<(&'static str, String)>> {
-        ZOOKEEPERS.into_iter().map(|name| Ok((name, self.zookeeper_role(name)?))).collect()
-    }
-
-    /// Returns the role of one ZooKeeper server. Fails as long as the server has no quorum.
-    pub fn zookeeper_role(&self, name: &str) -> Result<String> {
-        zookeeper_role(&self.lab, name)
-    }
-
     /// Starts the controller of a host and does not wait.
     pub fn start_controller(&mut self, name: &str, kind: FailoverControllerKind) -> Result<()> {
         self.start_controller_with(name, kind, &[])
@@ -396,21 +350,12 @@ impl UserHosts {
 
     /// Waits until `haadmin -getServiceState` names that state.
     pub fn await_state(&self, id: &str, state: &str) -> Result<()> {
-        let waited = wait_until(&format!("{id} to be {state}"), STEP_TIMEOUT, || {
-            let printed = self.client.haadmin(&["-getServiceState", id])?;
-            ensure!(printed.contains(state), "it is {printed}");
-            Ok(Some(()))
-        });
-        waited.map_err(|error| self.explain(error))
+        startup::await_state(self, id, state)
     }
 
     /// Waits until the log of a host's controller contains `what`.
     pub fn await_logged(&self, name: &str, what: &str) -> Result<()> {
-        let log = self.lab.host(name)?.log("zkfc");
-        let waited = wait_until(&format!("\"{what}\" in {}", log.display()), STEP_TIMEOUT, || {
-            Ok(fs::read_to_string(&log)?.contains(what).then_some(()))
-        });
-        waited.map_err(|error| self.explain(error))
+        startup::await_logged(self, &self.lab.host(name)?.log("zkfc"), what)
     }
 
     /// Returns how often the controllers have suspended their NameNodes.
@@ -438,135 +383,27 @@ impl UserHosts {
         Ok(JournalDir::at(folder.join("nsd1907")))
     }
 
-    fn explain(&self, error: anyhow::Error) -> anyhow::Error {
-        self.controllers.values().fold(error, |error, daemon| daemon.explain(error))
-    }
-}
-
-/// Asks a server for its role from the client's host. Fails as long as the server has no quorum.
-fn zookeeper_role(lab: &Lab, name: &str) -> Result<String> {
-    let address = SocketAddrV4::new(lab.host(name)?.address().parse()?, ZOOKEEPER_PORT);
-    lab.host("client")?.inside(|| mode(address))
-}
-
-const CORE_SITE: &str = include_str!("../../../compat/data/seed/core-site.xml");
-
-const HDFS_SITE: &str = include_str!("../../../compat/data/seed/hdfs-site.xml");
-
-/// The file in `/root/.ssh` that `hdfs-site.xml` names.
-const CONTROLLERS_KEY: &str = "id_rsa";
-
-/// Writes both site files, with `more` before the end of the second.
-fn write_conf(conf: &Path, more: &Site) -> Result<()> {
-    const END: &str = "</configuration>";
-    fs::create_dir_all(conf)?;
-    fs::write(conf.join("core-site.xml"), CORE_SITE)?;
-    let xml = more.xml();
-    let added = xml.split_once("<configuration>\n").map_or("", |(_, rest)| rest);
-    let whole = match added.strip_suffix("</configuration>\n") {
-        Some("") | None => HDFS_SITE.to_owned(),
-        Some(added) => HDFS_SITE.replacen(END, &format!("{added}{END}"), 1),
-    };
-    fs::write(conf.join("hdfs-site.xml"), whole)?;
-    more.release()?.write(conf)?;
-    write_log4j(conf)
-}
-
-/// ZooKeeper's timing, short enough for sessions of a few seconds.
-const SHORT_TICKS: &str = "tickTime=200\ninitLimit=50\nsyncLimit=10\n";
-
-/// The timing of `zoo_sample.cfg`.
-const DEFAULT_TICKS: &str = "tickTime=2000\ninitLimit=10\nsyncLimit=5\n";
-
-/// Returns the user's lines with this timing. The last of `hosts` observes.
-fn zoo_cfg(hosts: &[&str], ticks: &str) -> String {
-    let mut text = format!(
-        "{ticks}maxSessionTimeout=60000\n\
-         dataDir=/var/hadoop/zookeeper\nadmin.enableServer=false\nclientPort=2181\n",
-    );
-    for (index, name) in hosts.iter().enumerate() {
-        let role = if index + 1 == hosts.len() { ":observer" } else { "" };
-        text += &format!("server.{}={name}:2888:3888{role}\n", index + 1);
-    }
-    text
-}
-
-/// The hosts of the NameNodes, and the NameNodes' ids.
-const NAMENODES2: [(&str, &str); 2] = [("nn01", "nn1"), ("nn02", "nn2")];
-
-/// Timeout for the syncers to fetch the segments that a JournalNode missed.
-const SYNC_TIMEOUT: Duration = Duration::from_secs(120);
-
-/// Starting the whole nameservice, and querying its state.
-impl UserHosts {
-    /// Starts a user's cluster with `journalnode` and `zkfc-rs` under `root`: nn1 active, nn2
-    /// standby. Each journal has its own file system, and each host its own clock.
-    pub fn bring_up(root: &std::path::Path, more: &Site) -> Result<Self> {
-        let mut hosts = Self::create(root, KeyKind::EcdsaPem, more)?;
-        hosts.create_disks_and_clocks()?;
-        hosts.format_and_start([Rust, Rust], JournalNodeKind::Rust, &[])?;
-        Ok(hosts)
-    }
-
-    /// Gives each journal a file system, and each host a clock. No HDFS daemon may be running.
-    pub fn create_disks_and_clocks(&self) -> Result<()> {
-        for node in QUORUM {
-            JournalDisk::of(self.lab.host(node)?).create()?;
-        }
-        let mut names = QUORUM.into_iter().chain(NAMENODES);
-        names.try_for_each(|name| HostClock::of(self.lab.host(name)?).create())
-    }
-
-    /// Formats ZooKeeper, the journals and nn01, carries its folder over to nn02, and starts
-    /// everything.
-    pub fn format_and_start(
-        &mut self,
-        controllers: [FailoverControllerKind; 2],
-        journalnodes: JournalNodeKind,
-        namenode_args: &[&str],
-    ) -> Result<()> {
-        self.controller_command("nn01", controllers[0], &["-formatZK"])?;
-        self.start_journalnodes_of(journalnodes)?;
-        self.namenode_command("nn01", &["-format"])?;
-        self.carry_over("nn01", "nn02")?;
-        self.start_namenodes(controllers, namenode_args)
-    }
-
-    /// Starts the NameNodes and their controllers. The one that starts first becomes active.
-    pub fn start_namenodes(
-        &mut self,
-        controllers: [FailoverControllerKind; 2],
-        args: &[&str],
-    ) -> Result<()> {
-        let states = ["active", "standby"].into_iter().zip(controllers);
-        for ((name, id), (state, controller)) in NAMENODES2.into_iter().zip(states) {
-            self.start_namenode_with(name, args)?;
-            self.start_controller(name, controller)?;
-            self.await_state(id, state)?;
-        }
-        Ok(())
-    }
-
     /// Returns the host of the NameNode that says that it is active.
     pub fn active(&self) -> Option<&'static str> {
-        let is_active = |id| self.state(id).is_ok_and(|state| state == "active");
-        NAMENODES2.into_iter().find(|(_, id)| is_active(id)).map(|(name, _)| name)
+        let is_active = |index| self.state_of(&namenode_id(index)).is_ok_and(|it| it == "active");
+        (0..NAMENODES.len()).find(|index| is_active(*index)).map(|index| NAMENODES[index])
     }
 
     /// Returns the host of the active NameNode if the other one is standby.
     pub fn settled(&self) -> Result<Option<&'static str>> {
-        let [one, other] = NAMENODES2.map(|(_, id)| self.state(id));
+        let [one, other] = [0, 1].map(|index| self.state_of(&namenode_id(index)));
         let one = one?;
         let other = other?;
         Ok(match (one.as_str(), other.as_str()) {
-            ("active", "standby") => Some(NAMENODES2[0].0),
-            ("standby", "active") => Some(NAMENODES2[1].0),
+            ("active", "standby") => Some(NAMENODES[0]),
+            ("standby", "active") => Some(NAMENODES[1]),
             _ => None,
         })
     }
 
-    fn state(&self, id: &str) -> Result<String> {
-        Ok(self.client().haadmin(&["-getServiceState", id])?.trim().to_owned())
+    /// Rolls the edit log of the active NameNode, which runs on the host `active`.
+    pub fn roll_at(&self, active: &str) -> Result<()> {
+        self.client.dfsadmin(&["-fs", &format!("hdfs://{active}:8020"), "-rollEdits"]).map(drop)
     }
 
     /// Waits until all JournalNodes have the same finalized segments.

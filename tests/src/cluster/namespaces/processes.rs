@@ -6,8 +6,7 @@ use std::{fmt, fs};
 use anyhow::{Context, Result};
 use rustix::process::{Pid, Signal};
 
-use super::{QUORUM, UserHosts};
-use crate::cluster::ElectorZnodes;
+use super::UserHosts;
 use crate::hadoop::{FailoverControllerKind, http_body};
 use crate::process::{Daemon, wait_until};
 
@@ -122,11 +121,6 @@ impl UserHosts {
         }
     }
 
-    /// Sends a signal to all servers of ZooKeeper.
-    pub fn signal_zookeeper(&self, signal: Signal) -> Result<()> {
-        self.zookeepers.values().try_for_each(|server| server.signal(signal))
-    }
-
     /// Reconnects a NameNode's host after a power loss, and starts its sshd but no other daemon.
     pub fn power_on(&mut self, name: &str) -> Result<()> {
         self.lab.heal(name)?;
@@ -157,13 +151,6 @@ impl UserHosts {
         let host = self.lab.host(node)?;
         let address = SocketAddrV4::new(host.address().parse()?, JOURNALNODE_HTTP_PORT);
         Ok(host.inside(|| http_body(address, "/ready")).is_ok())
-    }
-
-    /// Opens a ZooKeeper session from the client's host.
-    pub fn look_at_znodes(&self) -> Result<ElectorZnodes> {
-        let address = |name| Ok(format!("{}:2181", self.lab.host(name)?.address()));
-        let quorum = QUORUM.into_iter().map(address).collect::<Result<Vec<_>>>()?.join(",");
-        self.lab.host("client")?.inside(|| ElectorZnodes::connect(&quorum, "nsd1907", None))
     }
 
     /// Whether the controller of this host guards its NameNode by self-fencing.

@@ -267,7 +267,8 @@ impl Testbed {
 
     fn stop_controller(&mut self, role: Role, shutdown: Shutdown) -> Result<()> {
         let host = self.host(role);
-        let kind = self.controller_kinds.get(host).copied().unwrap_or(self.controller_kind());
+        let kind =
+            self.controller_kinds.get(host).copied().unwrap_or(self.daemons.controller_kind());
         let signal = match (shutdown, kind) {
             (Shutdown::Crash, _) => Signal::KILL,
             (Shutdown::Reload, FailoverControllerKind::Rust) => Signal::USR2,

@@ -94,7 +94,7 @@ impl Testbed {
         }
         // A suspended node exits only after it is resumed.
         self.hosts.signal(node, UserProcess::JournalNode, Signal::CONT)?;
-        let restart = match self.journalnode_kind(index) {
+        let restart = match self.daemons.journalnode_kinds()[index] {
             JournalNodeKind::Rust => self.hosts.restart(node, UserProcess::JournalNode)?,
             kind => {
                 self.hosts.end(node, UserProcess::JournalNode)?;

@@ -19,10 +19,11 @@ use self::operator::OperatorModes;
 use super::Outcome;
 use super::judge::gaps;
 use super::probe::Probe;
-use crate::cluster::{NAMENODES, QUORUM, UserHosts, UserProcess, ZOOKEEPERS};
+use crate::cluster::{
+    ClusterBuilder, NAMENODES, Namespaces, QUORUM, UserHosts, UserProcess, ZOOKEEPERS,
+};
 use crate::hadoop::{FailoverControllerKind, JournalNodeKind, Site};
 use crate::process::{Launcher, wait_until};
-use crate::ssh::KeyKind;
 
 const STEP_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -56,9 +57,39 @@ pub enum Daemons {
     Mixed,
 }
 
-/// A user's cluster with a DataNode, `sshfence` and default timeouts, that runs one schedule after the
-/// other. Like systemd, it restarts a controller or a JournalNode that exits. A NameNode that the
-/// schedule did not kill is restarted only between schedules.
+impl Daemons {
+    fn controller_kind(self) -> FailoverControllerKind {
+        match self {
+            Self::Hadoop => FailoverControllerKind::Java,
+            Self::Ours | Self::Mixed => FailoverControllerKind::Rust,
+        }
+    }
+
+    fn journalnode_kinds(self) -> [JournalNodeKind; 3] {
+        use JournalNodeKind::{Java, Rust};
+        match self {
+            Self::Hadoop => [Java; 3],
+            Self::Ours => [Rust; 3],
+            Self::Mixed => [Rust, Java, Java],
+        }
+    }
+
+    /// Describes a user's cluster with these daemons, `sshfence` and default timeouts.
+    fn builder(self, root: &Path) -> ClusterBuilder<Namespaces> {
+        UserHosts::builder(root)
+            .journalnodes(self.journalnode_kinds())
+            .controllers([self.controller_kind(); 2])
+            .with_default_ticks()
+            // A roll during an outage of the JournalNodes aborts the NameNode. The standby's timer
+            // would make that hit one cluster of a comparison and not the other.
+            .set("dfs.ha.log-roll.period", -1)
+            .set("dfs.namenode.plugins", "LargeClusterPlugin")
+    }
+}
+
+/// Runs one fault schedule after the other on a user's cluster. Like systemd, it restarts a
+/// controller or a JournalNode that exits. A NameNode that the schedule did not kill is restarted
+/// only between schedules.
 #[derive(Debug)]
 pub struct Testbed {
     /// The hosts and their processes.
@@ -76,9 +107,10 @@ pub struct Testbed {
 }
 
 impl Testbed {
-    /// Starts a cluster under `root`, with self-fencing and additional properties.
+    /// Starts a cluster under `root`, with a DataNode, self-fencing and additional properties.
     pub fn start(root: &Path, daemons: Daemons, more: &Site) -> Result<Self> {
-        Self::create(root, daemons, Site::with_self_fencing().extend(more))?.bring_up()
+        let builder = daemons.builder(root).set_all(Site::with_self_fencing().extend(more));
+        Self::new(builder.build()?, daemons).bring_up()
     }
 
     /// Takes over a running cluster that has self-fencing, and its own settings otherwise.
@@ -100,26 +132,8 @@ impl Testbed {
         }
     }
 
-    fn create(root: &Path, daemons: Daemons, more: &Site) -> Result<Self> {
-        let mut site = Site::new();
-        // A roll during an outage of the JournalNodes aborts the NameNode. The standby's timer
-        // would make that hit one cluster of a comparison and not the other.
-        site.set("dfs.ha.log-roll.period", -1);
-        site.set("dfs.namenode.plugins", "LargeClusterPlugin").extend(more);
-        Ok(Self::new(
-            UserHosts::create_with_default_ticks(root, KeyKind::EcdsaPem, &site)?,
-            daemons,
-        ))
-    }
-
     fn bring_up(mut self) -> Result<Self> {
-        let controller = self.controller_kind();
-        let journalnode = self.journalnode_kind(1);
-        self.hosts.format_and_start([controller; 2], journalnode, &[])?;
-        if self.daemons == Daemons::Mixed {
-            self.hosts.end(QUORUM[0], UserProcess::JournalNode)?;
-            self.restart_processes()?;
-        }
+        self.hosts.bring_up()?;
         self.hosts.start_datanode(QUORUM[0])?;
         self.recover()?;
         Ok(self)
@@ -132,13 +146,13 @@ impl Testbed {
         if has_short_sessions {
             site.set("ha.zookeeper.session-timeout.ms", 5000);
         }
-        let mut testbed =
-            Self { has_short_sessions, has_no_lease, ..Self::create(root, daemons, &site)? };
-        if schedule.has_machine_faults() {
-            testbed.hosts.create_disks_and_clocks()?;
-            testbed.supports_machine_faults = true;
+        let mut builder = daemons.builder(root).set_all(&site);
+        let supports_machine_faults = schedule.has_machine_faults();
+        if supports_machine_faults {
+            builder = builder.with_disks_and_clocks();
         }
-        testbed.bring_up()
+        let testbed = Self::new(builder.build()?, daemons);
+        Self { has_short_sessions, has_no_lease, supports_machine_faults, ..testbed }.bring_up()
     }
 
     /// Whether the cluster was started in the way that this schedule needs.
@@ -146,20 +160,6 @@ impl Testbed {
         self.has_short_sessions == schedule.has_short_sessions
             && self.has_no_lease == schedule.has_no_lease
             && (self.supports_machine_faults || !schedule.has_machine_faults())
-    }
-
-    fn controller_kind(&self) -> FailoverControllerKind {
-        match self.daemons {
-            Daemons::Hadoop => FailoverControllerKind::Java,
-            Daemons::Ours | Daemons::Mixed => FailoverControllerKind::Rust,
-        }
-    }
-
-    fn journalnode_kind(&self, index: usize) -> JournalNodeKind {
-        match (self.daemons, index) {
-            (Daemons::Ours, _) | (Daemons::Mixed, 0) => JournalNodeKind::Rust,
-            _ => JournalNodeKind::Java,
-        }
     }
 
     /// Returns the host that had this role when the last recovery ended.
@@ -332,11 +332,7 @@ impl Testbed {
                 self.modes
             );
             let Some(active) = self.hosts.settled()? else { return Ok(None) };
-            self.hosts.client().dfsadmin(&[
-                "-fs",
-                &format!("hdfs://{active}:8020"),
-                "-rollEdits",
-            ])?;
+            self.hosts.roll_at(active)?;
             Ok(self.are_controllers_ready(active)?.then_some(active))
         })?;
         self.active = usize::from(active != NAMENODES[0]);

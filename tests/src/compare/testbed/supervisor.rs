@@ -19,7 +19,7 @@ impl Testbed {
         }
         for (index, host) in QUORUM.into_iter().enumerate() {
             if self.needs_restart(host, UserProcess::JournalNode)? {
-                self.hosts.start_journalnode_of(self.journalnode_kind(index), host)?;
+                self.hosts.start_journalnode_of(self.daemons.journalnode_kinds()[index], host)?;
             }
         }
         for host in NAMENODES {
@@ -50,7 +50,7 @@ impl Testbed {
 
     /// Starts a controller with the implementation and the settings that the current faults select.
     fn start_controller(&mut self, host: &'static str) -> Result<()> {
-        let (mut kind, mut args) = (self.controller_kind(), Vec::new());
+        let (mut kind, mut args) = (self.daemons.controller_kind(), Vec::new());
         for fault in &self.faults.current {
             match *fault {
                 Fault::HadoopController(role) if self.host(role) == host => {
