@@ -16,7 +16,6 @@ pub mod lab;
 pub mod object_server;
 pub mod process;
 pub mod quickstart;
-pub mod soak;
 pub mod ssh;
 pub mod versions;
 pub mod zookeeper;

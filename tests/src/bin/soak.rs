@@ -7,8 +7,8 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use system_tests::chaos::soak::{Report, Run};
 use system_tests::process::cache_dir;
-use system_tests::soak::{Report, Run};
 
 const DEFAULT_MINUTES: u64 = 120;
 const REPORT: &str = "report.json";

@@ -7,6 +7,7 @@ mod plan;
 mod replica;
 mod report;
 mod run;
+pub mod soak;
 
 use report::judge;
 
