@@ -1,12 +1,15 @@
-//! `scripts/chaos`: injects rounds of seeded random faults into a whole cluster under load.
+//! `scripts/chaos`: runs a whole cluster under load. Its modes inject rounds of seeded random faults,
+//! compare the daemons with Hadoop's daemons, or measure the daemons' resource usage for hours.
 
 use std::fs;
-use std::num::NonZeroUsize;
+use std::num::{NonZeroU32, NonZeroUsize};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use system_tests::chaos::{Kept, Report, Run, rounds_per_cycle};
+use serde::Serialize;
+use system_tests::chaos::{Kept, Report, Run, rounds_per_cycle, soak};
 use system_tests::compare::{
     Comparison, Daemons, Testbed, compare, mixed_schedule, restart_schedule,
 };
@@ -16,17 +19,38 @@ use test_support::schedule::Schedule;
 const DEFAULT_SEED: u64 = 1;
 const DEFAULT_PAIRS: usize = 2;
 
+/// What the program does.
+enum Mode {
+    /// Injects rounds of faults.
+    Rounds,
+    /// Checks the folder of a failed run of rounds again.
+    Judge(PathBuf),
+    /// Compares this many seeded schedules with Hadoop's daemons.
+    Compare(u64),
+    /// Compares these schedules with Hadoop's daemons.
+    Replay(Vec<Schedule>),
+    /// Measures the daemons' resource usage for this long.
+    Soak(Duration),
+}
+
+impl Mode {
+    /// Replaces the default mode. Fails if another mode was already selected.
+    fn select(&mut self, mode: Self) -> Result<()> {
+        ensure!(
+            matches!(self, Self::Rounds),
+            "--judge, --compare, --replay and --soak cannot be combined; run them one after the other"
+        );
+        *self = mode;
+        Ok(())
+    }
+}
+
 /// The options of the command line.
 struct Options {
+    mode: Mode,
     rounds: usize,
     seed: u64,
     report: Option<PathBuf>,
-    /// The folder of a failed run to check again, instead of starting a new run.
-    judge: Option<PathBuf>,
-    /// The number of schedules to compare with Hadoop's daemons, instead of running rounds.
-    schedules: Option<u64>,
-    /// The schedules to compare, instead of seeded schedules.
-    replays: Vec<Schedule>,
     /// The number of pairs of clusters that run schedules at the same time.
     pairs: usize,
     /// Returns the schedule of a seed.
@@ -37,8 +61,10 @@ struct Options {
 
 fn main() -> ExitCode {
     match options().and_then(|options| run(&options)) {
-        Ok(true) => ExitCode::SUCCESS,
-        Ok(false) => ExitCode::FAILURE,
+        Ok(has_passed) => {
+            println!("{}", if has_passed { "passed" } else { "FAILED" });
+            if has_passed { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+        }
         Err(error) => {
             eprintln!("chaos: {error:#}");
             ExitCode::FAILURE
@@ -48,12 +74,10 @@ fn main() -> ExitCode {
 
 fn options() -> Result<Options> {
     let mut options = Options {
+        mode: Mode::Rounds,
         rounds: rounds_per_cycle(),
         seed: DEFAULT_SEED,
         report: None,
-        judge: None,
-        schedules: None,
-        replays: Vec::new(),
         pairs: DEFAULT_PAIRS,
         schedule_of: mixed_schedule,
         daemons: Daemons::Ours,
@@ -65,14 +89,23 @@ fn options() -> Result<Options> {
             "--rounds" => options.rounds = value.parse().context("--rounds requires a number")?,
             "--seed" => options.seed = value.parse().context("--seed requires a number")?,
             "--report" => options.report = Some(value.into()),
-            "--judge" => options.judge = Some(value.into()),
+            "--judge" => options.mode.select(Mode::Judge(value.into()))?,
             "--compare" => {
-                options.schedules = Some(value.parse().context("--compare requires a number")?)
+                let count = value.parse().context("--compare requires a number")?;
+                options.mode.select(Mode::Compare(count))?;
             }
             "--replay" => {
                 let schedule = value.parse().map_err(anyhow::Error::msg)?;
                 Testbed::ensure_supported(&schedule)?;
-                options.replays.push(schedule);
+                match &mut options.mode {
+                    Mode::Replay(schedules) => schedules.push(schedule),
+                    mode => mode.select(Mode::Replay(vec![schedule]))?,
+                }
+            }
+            "--soak" => {
+                let minutes: NonZeroU32 =
+                    value.parse().context("--soak requires a positive number of minutes")?;
+                options.mode.select(Mode::Soak(Duration::from_mins(minutes.get().into())))?;
             }
             "--pairs" => {
                 let pairs: NonZeroUsize =
@@ -83,45 +116,45 @@ fn options() -> Result<Options> {
             "--journalnodes" if value == "mixed" => options.daemons = Daemons::Mixed,
             _ => bail!(
                 "the options are --rounds N, --seed S, --report FILE, --judge FOLDER, --compare N, \
-                 --replay SCHEDULE, --pairs N, --faults restarts and --journalnodes mixed"
+                 --replay SCHEDULE, --pairs N, --faults restarts, --journalnodes mixed and \
+                 --soak MINUTES"
             ),
         }
     }
-    ensure!(
-        options.replays.is_empty() || options.schedules.is_none(),
-        "--replay and --compare cannot be combined; run them one after the other"
-    );
     Ok(options)
 }
 
 fn run(options: &Options) -> Result<bool> {
     ensure!(rustix::process::geteuid().is_root(), "network namespaces need root: run this as root");
-    if let Some(schedules) = options.schedules {
-        let seeds = options.seed..options.seed.saturating_add(schedules);
-        let seeds: Vec<_> = seeds.map(|seed| (seed, (options.schedule_of)(seed))).collect();
-        return run_comparison(options, &seeds);
+    match &options.mode {
+        Mode::Rounds => conclude_rounds(options, &run_rounds(options)?),
+        Mode::Judge(folder) => conclude_rounds(options, &Kept::at(folder).judge()?),
+        Mode::Compare(count) => {
+            let seeds = options.seed..options.seed.saturating_add(*count);
+            let seeds: Vec<_> = seeds.map(|seed| (seed, (options.schedule_of)(seed))).collect();
+            run_comparison(options, &seeds)
+        }
+        Mode::Replay(schedules) => {
+            let numbered: Vec<_> = (1..).zip(schedules.iter().cloned()).collect();
+            run_comparison(options, &numbered)
+        }
+        Mode::Soak(length) => run_soak(options, *length),
     }
-    if !options.replays.is_empty() {
-        let numbered: Vec<_> = (1..).zip(options.replays.iter().cloned()).collect();
-        return run_comparison(options, &numbered);
-    }
-    let report = match &options.judge {
-        Some(folder) => Kept::at(folder).judge()?,
-        None => new_run(options)?,
-    };
-    if let Some(file) = &options.report {
-        write(&report, file)?;
-    }
-    sum_up(&report);
-    Ok(report.passed)
+}
+
+/// Creates a folder for a run, and returns it with the run's result. An error names the folder.
+fn run_in_folder<T>(name: &str, run: impl FnOnce(&Path) -> Result<T>) -> Result<(PathBuf, T)> {
+    let folder = cache_dir()?.join(format!("{name}-{}", std::process::id()));
+    fs::create_dir_all(&folder)?;
+    let result = run(&folder).with_context(|| format!("logs are in {}", folder.display()))?;
+    Ok((folder, result))
 }
 
 /// A comparison that shows any harm keeps its folder, even if the harm did not recur.
 fn run_comparison(options: &Options, seeds: &[(u64, Schedule)]) -> Result<bool> {
-    let folder = cache_dir()?.join(format!("compare-{}-{}", options.seed, std::process::id()));
-    fs::create_dir_all(&folder)?;
-    let results = compare(&folder, seeds, options.daemons, options.pairs);
-    let results = results.with_context(|| format!("logs are in {}", folder.display()))?;
+    let (folder, results) = run_in_folder(&format!("compare-{}", options.seed), |folder| {
+        compare(folder, seeds, options.daemons, options.pairs)
+    })?;
     let seeds_with = |is_it: fn(&Comparison) -> bool| -> Vec<u64> {
         results.iter().filter(|one| is_it(one)).map(|one| one.seed).collect()
     };
@@ -136,17 +169,14 @@ fn run_comparison(options: &Options, seeds: &[(u64, Schedule)]) -> Result<bool> 
         println!("logs: {}", folder.display());
         println!("to repeat one schedule, pass its text to scripts/chaos --replay");
     }
-    println!("{}", if harmful.is_empty() { "passed" } else { "FAILED" });
     Ok(harmful.is_empty())
 }
 
 /// A run that fails keeps its folder.
-fn new_run(options: &Options) -> Result<Report> {
+fn run_rounds(options: &Options) -> Result<Report> {
     let Options { rounds, seed, .. } = *options;
-    let folder = cache_dir()?.join(format!("chaos-{seed}-{}", std::process::id()));
-    fs::create_dir_all(&folder)?;
-    let report = Run::follow(&folder, seed, rounds);
-    let report = report.with_context(|| format!("logs are in {}", folder.display()))?;
+    let (folder, report) =
+        run_in_folder(&format!("chaos-{seed}"), |folder| Run::follow(folder, seed, rounds))?;
     if report.passed {
         fs::remove_dir_all(&folder)?;
     } else {
@@ -158,12 +188,10 @@ fn new_run(options: &Options) -> Result<Report> {
     Ok(report)
 }
 
-fn write(report: &Report, file: &Path) -> Result<()> {
-    let json = serde_json::to_string_pretty(report)? + "\n";
-    fs::write(file, json).with_context(|| format!("write {}", file.display()))
-}
-
-fn sum_up(report: &Report) {
+fn conclude_rounds(options: &Options, report: &Report) -> Result<bool> {
+    if let Some(file) = &options.report {
+        write(report, file)?;
+    }
     let totals = &report.totals;
     println!(
         "\n{} of {} rounds in {} s: {} operations acknowledged, {} with an unknown outcome; {} \
@@ -186,5 +214,40 @@ fn sum_up(report: &Report) {
     if let Some(why) = &report.stopped_by {
         println!("STOPPED  {why}");
     }
-    println!("{}", if report.passed { "passed" } else { "FAILED" });
+    Ok(report.passed)
+}
+
+/// A soak test that fails keeps its folder.
+fn run_soak(options: &Options, length: Duration) -> Result<bool> {
+    let (folder, report) = run_in_folder("soak", |folder| soak::Run::soak(folder, length))?;
+    write(&report, &options.report.clone().unwrap_or_else(|| folder.join(Kept::REPORT)))?;
+    println!("\n{}\n", report.table());
+    println!(
+        "{:.1} minutes, {} samples: {} operations acknowledged, {} with an unknown outcome, \
+         longest pause {} ms; {} planned and {} unplanned failovers; last txid {}, purged before \
+         txid {}",
+        report.minutes,
+        report.samples,
+        report.acknowledged,
+        report.unknown,
+        report.longest_pause_ms,
+        report.failovers_planned,
+        report.failovers_unplanned,
+        report.last_txid,
+        report.first_txid,
+    );
+    for fault in report.faults.iter().take(20) {
+        println!("FAULT  {fault}");
+    }
+    if report.faults.is_empty() {
+        fs::remove_dir_all(&folder)?;
+    } else {
+        println!("logs and journals: {}", folder.display());
+    }
+    Ok(report.faults.is_empty())
+}
+
+fn write(report: &impl Serialize, file: &Path) -> Result<()> {
+    let json = serde_json::to_string_pretty(report)? + "\n";
+    fs::write(file, json).with_context(|| format!("write {}", file.display()))
 }

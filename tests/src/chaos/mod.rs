@@ -1,5 +1,6 @@
 //! `scripts/chaos`: a user's cluster of real NameNodes, ZooKeeper and this project's daemons under
-//! load, seeded fault schedules, and a checker for the safety invariants.
+//! load, seeded fault schedules, and a checker for the safety invariants. The mode `--soak` measures
+//! resource usage instead of injecting faults.
 
 mod checker;
 mod clients;
@@ -8,6 +9,7 @@ mod replica;
 mod report;
 mod run;
 pub mod soak;
+mod workload;
 
 use report::judge;
 
@@ -16,4 +18,5 @@ pub use clients::{Answer, Clients, Operation, OperationKind};
 pub use plan::rounds_per_cycle;
 pub use replica::{Applied, Replica, Transaction};
 pub use report::{Event, Kept, Report, Totals};
-pub use run::{Run, impatient};
+pub use run::Run;
+pub use workload::impatient;

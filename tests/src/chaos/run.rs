@@ -5,14 +5,10 @@ use anyhow::{Context, Result, bail};
 use test_support::schedule::Schedule;
 
 use super::plan::plan;
+use super::workload::{self, PROGRESS_OPERATIONS, impatient};
 use super::{Checker, Clients, Event, Report, judge};
-use crate::cluster::UserHosts;
 use crate::compare::Testbed;
-use crate::hadoop::Site;
 use crate::process::wait_until;
-
-/// Operations that must be acknowledged before a fault, and after a round was healed.
-const PROGRESS_OPERATIONS: u64 = 60;
 
 /// The time within which a healed cluster must have one active and one standby NameNode again.
 const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(180);
@@ -42,11 +38,7 @@ impl Run {
     }
 
     fn start(root: &Path, seed: u64, rounds: usize) -> Result<Self> {
-        let mut hosts =
-            UserHosts::builder(root).with_disks_and_clocks().set_all(&impatient()).build()?;
-        hosts.bring_up()?;
-        let clients = Clients::start(hosts.client(), root)?;
-        clients.await_more(PROGRESS_OPERATIONS)?;
+        let (hosts, clients) = workload::start(root, &impatient())?;
         let testbed = Testbed::adopt(hosts);
         let report = Report::new(seed, rounds);
         let mut run = Self { testbed, clients, begun: Instant::now(), report };
@@ -103,11 +95,7 @@ impl Run {
     }
 
     fn conclude(&mut self) -> Result<()> {
-        self.clients.stop()?;
-        let active = self.testbed.hosts.active().context("no NameNode is active at the end")?;
-        let uri = format!("hdfs://{active}:8020");
-        self.testbed.hosts.client().dfsadmin(&["-fs", &uri, "-rollEdits"])?;
-        self.testbed.hosts.await_equal_segments()?;
+        workload::finish(&self.testbed.hosts, &self.clients)?;
         self.clients.held(1..=self.clients.shift())?;
         judge(self.clients.root(), &self.testbed.hosts.journal_dirs()?, &mut self.report)?;
         self.say(0, "checked the client histories, logs, replicas and epochs");
@@ -126,29 +114,4 @@ impl Run {
         println!("{seconds:>6}.{millis:03} s  {label:9}  {what}");
         self.report.timeline.push(Event { at_ms, round, what: what.to_owned() });
     }
-}
-
-/// Returns properties that shorten the timeouts of the user's site files, so that a round takes
-/// seconds instead of minutes.
-pub fn impatient() -> Site {
-    let mut site = Site::with_self_fencing();
-    site.set("ha.zookeeper.session-timeout.ms", 4000)
-        .set("ha.failover-controller.graceful-fence.rpc-timeout.ms", 2000)
-        .set("ha.failover-controller.cli-check.rpc-timeout.ms", 4000)
-        .set("ha.health-monitor.rpc-timeout.ms", 5000)
-        .set("dfs.ha.fencing.ssh.connect-timeout", 2000)
-        .set("ipc.client.connect.timeout", 2000)
-        .set("ipc.client.rpc-timeout.ms", 5000)
-        .set("ipc.client.connect.max.retries.on.timeouts", 1)
-        .set("dfs.client.failover.sleep.max.millis", 1000)
-        // Roll segments, and fetch missed ones, within a round instead of an hour.
-        .set("dfs.ha.log-roll.period", 15)
-        // A NameNode that restarts late in a long run loads an fsimage, while the journals retain
-        // all edits.
-        .set("dfs.namenode.checkpoint.period", 120)
-        .set("dfs.namenode.num.extra.edits.retained", 1_000_000_000)
-        .set("dfs.namenode.max.extra.edits.segments.retained", 1_000_000)
-        .set("dfs.ha.tail-edits.period", 2)
-        .set("dfs.journalnode.sync.interval", 3000);
-    site
 }

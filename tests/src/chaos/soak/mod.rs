@@ -1,4 +1,4 @@
-//! `scripts/soak`: runs a cluster under load for any length of time, with log rolls, checkpoints,
+//! `scripts/chaos --soak`: runs a cluster under load for any length of time, with log rolls, checkpoints,
 //! purges and failovers. The resource usage of `journalnode` and `zkfc-rs` is measured throughout,
 //! and must not grow.
 

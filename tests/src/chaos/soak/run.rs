@@ -7,15 +7,14 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 
 use super::{Figure, Report, Series, Usage};
-use crate::chaos::{Applied, Checker, Clients, Operation, Replica, Totals, Writing, impatient};
+use crate::chaos::workload::{self, PROGRESS_OPERATIONS, impatient};
+use crate::chaos::{Applied, Checker, Clients, Operation, Replica, Totals, Writing};
 use crate::cluster::{NAMENODES, QUORUM, UserHosts, UserProcess};
 use crate::hadoop::{Site, jmx_bean};
 use crate::process::wait_until;
 
 const HTTP_PORT: u16 = 8480;
 const BEAN: &str = "Hadoop:service=JournalNode,name=Journal-nsd1907";
-/// Operations that must be acknowledged before the first sample, and after each failover.
-const PROGRESS_OPERATIONS: u64 = 60;
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(2);
 /// The interval between failovers. Planned and unplanned failovers alternate.
 const FAILOVER_INTERVAL: Duration = Duration::from_secs(45);
@@ -37,11 +36,7 @@ impl Run {
     /// means that the cluster could not be set up. If the cluster stops making progress, the report
     /// records a fault.
     pub fn soak(root: &Path, length: Duration) -> Result<Report> {
-        let mut hosts =
-            UserHosts::builder(root).with_disks_and_clocks().set_all(&purging()).build()?;
-        hosts.bring_up()?;
-        let clients = Clients::start(hosts.client(), root)?;
-        clients.await_more(PROGRESS_OPERATIONS)?;
+        let (hosts, clients) = workload::start(root, &purging())?;
         let (figures, report, begun) = (BTreeMap::new(), Report::default(), Instant::now());
         let mut run = Self { hosts, clients, begun, figures, report };
         let ended = run.keep_busy(length).and_then(|()| run.conclude());
@@ -159,12 +154,8 @@ impl Run {
     }
 
     fn conclude(&mut self) -> Result<()> {
-        self.clients.stop()?;
-        let active = self.hosts.active().context("no NameNode is active at the end")?;
-        let uri = format!("hdfs://{active}:8020");
-        self.hosts.client().dfsadmin(&["-fs", &uri, "-rollEdits"])?;
+        workload::finish(&self.hosts, &self.clients)?;
         self.await_lag_gone()?;
-        self.hosts.await_equal_segments()?;
         let replicas = Replica::of_all(&self.hosts.journal_dirs()?)?;
         let history = self.clients.history()?;
         self.check(&history, &replicas)
