@@ -2,12 +2,13 @@
 //! A node that delayed its shutdown would exit after the promotion, and abort the new writer.
 
 use std::fs;
-use std::sync::{Mutex, mpsc};
+use std::sync::mpsc;
 use std::thread::{scope, sleep};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use system_tests::cluster::{Cluster, ClusterBuilder};
+use parking_lot::Mutex;
+use system_tests::cluster::{Cluster, ClusterBuilder, Loopback};
 use system_tests::hadoop::JournalNode;
 use system_tests::process::{WorkDir, wait_until};
 
@@ -48,7 +49,7 @@ fn all_journalnodes_restart_before_a_slow_promotion() {
 }
 
 /// The standby must have closed its connections to the old processes before its promotion.
-fn bring_up(builder: ClusterBuilder) -> Result<Cluster> {
+fn bring_up(builder: ClusterBuilder<Loopback>) -> Result<Cluster> {
     let mut cluster = builder
         .set("dfs.journalnode.restart.shutdown-wait", format!("{SHUTDOWN_WAIT:?}"))
         .set("dfs.ha.tail-edits.period", 600)

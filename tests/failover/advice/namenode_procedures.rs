@@ -1,7 +1,7 @@
 //! The procedures that change the NameNodes, their controllers or ZooKeeper.
 
 use anyhow::Result;
-use system_tests::ha::{NAMENODES, QUORUM};
+use system_tests::cluster::{NAMENODES, QUORUM};
 use system_tests::hadoop::{FailoverControllerKind, JournalNodeKind};
 use system_tests::process::WorkDir;
 
@@ -227,11 +227,8 @@ fn swap(
 #[ignore = "slow: see tests/release-steps.txt"]
 fn migrate_by_hand() {
     check_setup("migrate", |console| {
-        console.hosts.format_and_start(
-            [FailoverControllerKind::Java; 2],
-            JournalNodeKind::Java,
-            &[],
-        )?;
+        // The cluster starts with Hadoop's daemons.
+        console.hosts.bring_up()?;
         console.hosts.start_datanode("node1")?;
         console.write("nn01")?;
         swap(console, JournalNodeKind::Rust, FailoverControllerKind::Rust)

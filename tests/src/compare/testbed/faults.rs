@@ -13,8 +13,8 @@ use test_support::fencing::Fencing;
 use test_support::schedule::{Schedule, TimedFault};
 
 use super::Testbed;
+use crate::cluster::{NAMENODES, QUORUM, UserProcess, ZOOKEEPER_PORT, ZOOKEEPERS, ZooKeeperDisk};
 use crate::compare::probe::Probe;
-use crate::ha::{NAMENODES, QUORUM, UserProcess, ZOOKEEPER_PORT, ZOOKEEPERS, ZooKeeperDisk};
 use crate::hadoop::FailoverControllerKind;
 use crate::lab::PacketFilter;
 use crate::process::{Daemon, Launcher};
@@ -267,7 +267,8 @@ impl Testbed {
 
     fn stop_controller(&mut self, role: Role, shutdown: Shutdown) -> Result<()> {
         let host = self.host(role);
-        let kind = self.controller_kinds.get(host).copied().unwrap_or(self.controller_kind());
+        let kind =
+            self.controller_kinds.get(host).copied().unwrap_or(self.daemons.controller_kind());
         let signal = match (shutdown, kind) {
             (Shutdown::Crash, _) => Signal::KILL,
             (Shutdown::Reload, FailoverControllerKind::Rust) => Signal::USR2,

@@ -1,4 +1,5 @@
-use std::path::Path;
+//! The harness's own view of the controllers' znodes.
+
 use std::time::Duration;
 
 use anyhow::{Context, Result};
@@ -7,61 +8,6 @@ use failover::types::ActiveNode;
 use failover::zookeeper::{AuthEntry, Client, ElectionPaths, Ensemble, LockError};
 use tokio::runtime::Runtime;
 use tokio::sync::mpsc::unbounded_channel;
-
-use crate::hadoop::Release;
-use crate::zookeeper::{Chroot, ZooKeeperEnsemble, ZooKeeperServer};
-
-/// The ZooKeeper of a cluster.
-#[derive(Debug)]
-pub enum Coordination {
-    /// A part of the server that all scenarios share.
-    Chroot(Chroot),
-    /// One server.
-    Single(ZooKeeperServer),
-    /// Three voters and an observer.
-    Ensemble(ZooKeeperEnsemble),
-}
-
-impl Coordination {
-    /// Starts one server of that release under `root`.
-    pub fn single(root: &Path, release: Release) -> Result<Self> {
-        let mut server = ZooKeeperServer::new("zookeeper", root)?;
-        server.run_release(release).start()?;
-        Ok(Self::Single(server))
-    }
-
-    /// Starts three voters and an observer of that release under `root`.
-    pub fn ensemble(root: &Path, release: Release) -> Result<Self> {
-        Ok(Self::Ensemble(ZooKeeperEnsemble::start_release(root, release)?))
-    }
-
-    /// Returns the connection string for clients.
-    pub fn quorum(&self) -> String {
-        match self {
-            Self::Chroot(chroot) => chroot.address(),
-            Self::Single(server) => server.address().to_string(),
-            Self::Ensemble(ensemble) => ensemble.quorum(),
-        }
-    }
-
-    /// Returns the one server of this cluster.
-    pub fn server(&mut self) -> Result<&mut ZooKeeperServer> {
-        match self {
-            Self::Single(server) => Some(server),
-            Self::Chroot(_) | Self::Ensemble(_) => None,
-        }
-        .context("this cluster has no server of its own, or several")
-    }
-
-    /// Returns the ensemble.
-    pub fn members(&mut self) -> Result<&mut ZooKeeperEnsemble> {
-        match self {
-            Self::Chroot(_) | Self::Single(_) => None,
-            Self::Ensemble(ensemble) => Some(ensemble),
-        }
-        .context("this cluster has no ensemble")
-    }
-}
 
 /// Longer than any outage that a scenario makes.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(60);
