@@ -3,7 +3,7 @@ use std::fmt;
 use journalnode_log::types::{Epoch, TxId};
 use thiserror::Error;
 
-use super::tally::{NodeFailure, Vote};
+use super::tally::Vote;
 use super::{Phase, RecoveryContradiction, Tally};
 
 /// A node and its response to a request.
@@ -26,15 +26,6 @@ pub struct QuorumLost {
     pub expired: bool,
     /// The response of each node.
     pub votes: Vec<NodeVote>,
-}
-
-impl QuorumLost {
-    /// Whether a node has refused the request with this class of exception.
-    pub fn is_refused_with(&self, wanted: &str) -> bool {
-        self.votes.iter().any(|node| {
-            matches!(&node.vote, Vote::Failed(NodeFailure::Refused { class, .. }) if class == wanted)
-        })
-    }
 }
 
 /// The reason why a quorum operation failed.

@@ -13,7 +13,7 @@ use futures_util::stream::FuturesUnordered;
 use hadoop_ipc::client::Target;
 use journalnode_log::editlog::{Op, OpDecoder, agreed_prefix};
 use journalnode_log::engine::ManifestEntry;
-use journalnode_log::types::{JournalId, LayoutVersion, StorageInfo, TxId};
+use journalnode_log::types::{JournalId, StorageInfo, TxId};
 use segment_stream::{SegmentStream, Wanted};
 use tokio::time::{Instant, timeout_at};
 use tracing::debug;
@@ -35,7 +35,7 @@ pub struct QuorumReader {
     options: QuorumOptions,
     segments: SegmentStream,
     journal: JournalId,
-    storage: Option<StorageInfo>,
+    storage: StorageInfo,
 }
 
 impl QuorumReader {
@@ -49,20 +49,8 @@ impl QuorumReader {
         options.client.max_calls_in_flight = options.parallel_reads;
         let segments = SegmentStream::new(&options);
         let nodes = NodeClient::all(nodes, journal, namespace, &options);
-        let (journal, storage) = (journal.clone(), Some(namespace.storage.clone()));
+        let (journal, storage) = (journal.clone(), namespace.storage.clone());
         Self { nodes, options, segments, journal, storage }
-    }
-
-    /// Creates a reader that does not check the namespace of the nodes.
-    pub fn of_any_namespace(journal: &JournalId, nodes: &[Target], options: QuorumOptions) -> Self {
-        // A placeholder is sufficient, because only writers send the namespace.
-        let unknown = NamespaceInfo::of_storage(StorageInfo {
-            layout_version: LayoutVersion::CURRENT,
-            namespace_id: 0,
-            cluster_id: String::new(),
-            c_time: 0,
-        });
-        Self { storage: None, ..Self::new(journal, nodes, &unknown, options) }
     }
 
     /// Returns the manifests of a majority of the nodes from `since` on. Each node's manifest is
@@ -173,7 +161,7 @@ impl QuorumReader {
 
     async fn read(&self, since: TxId, source: &Source) -> Result<Vec<Op>, SegmentReadError> {
         let Source { http, first, last, .. } = source;
-        let url = segment_url(http, self.journal.as_str(), self.storage.as_ref(), *first, true);
+        let url = segment_url(http, self.journal.as_str(), Some(&self.storage), *first, true);
         let wanted = Wanted { first: *first, since, last: *last };
         self.segments.read(&url, wanted).await
     }
