@@ -131,7 +131,7 @@ impl Archiver {
         let error = done.as_ref().err().map(|error| format!("{error:#}"));
         let readable = |text: String| Text::from(without_error_codes(&text));
         let snapshot_failure = snapshot_failure.filter(|_| done.is_ok()).map(readable);
-        // Version 0.1.2 finds a snapshot failure only in the error.
+        // `/overview.json` has no key for a snapshot failure, and shows only the error.
         let error = error.map(readable).or_else(|| snapshot_failure.clone());
         let has_changed = error != self.shown.error;
         self.shown.error = error;
