@@ -190,9 +190,19 @@ impl Catalog {
 
     /// Returns the finalized segment that supersedes a part of an in-progress segment.
     pub(crate) fn replacement(&self, part: &Piece) -> Option<&Piece> {
-        let earlier = &self.pieces[..self.pieces.partition_point(|one| one.first <= part.first)];
-        let segment = earlier.iter().rfind(|one| one.is_finished)?;
+        let segment = self.last_segment_begun_by(part.first)?;
         (!part.is_finished && part.last <= segment.last).then_some(segment)
+    }
+
+    /// Returns the last finalized segment that has any of the transactions `first` to `last`.
+    pub(crate) fn overlapping_segment(&self, first: TxId, last: TxId) -> Option<&Piece> {
+        self.last_segment_begun_by(last).filter(|segment| segment.last >= first)
+    }
+
+    /// Returns the last finalized segment that begins at or before `txid`.
+    fn last_segment_begun_by(&self, txid: TxId) -> Option<&Piece> {
+        let earlier = &self.pieces[..self.pieces.partition_point(|one| one.first <= txid)];
+        earlier.iter().rfind(|one| one.is_finished)
     }
 
     /// Returns each object with whether a finalized segment supersedes it. Calling

@@ -67,6 +67,7 @@ impl Repair {
         let catalog = &timeline.catalog;
         let Some(oldest) = catalog.images.first().map(|image| image.txid) else { return Ok(()) };
         let listing = journal.list(oldest.next(), false).await?;
+        let stored = |segment: &Segment| catalog.overlapping_segment(segment.first, segment.last?);
         let is_due = |segment: &Segment| {
             // A segment with other boundaries than the archived segment was written by a restore.
             let needs_check = |piece: &Piece| {
@@ -74,20 +75,12 @@ impl Repair {
                     && !self.intact.contains(&piece.first)
             };
             segment.last.is_some_and(|last| oldest < last && last < end)
-                && stored(catalog, segment).is_none_or(needs_check)
+                && stored(segment).is_none_or(needs_check)
         };
         self.queue = listing.segments().filter(is_due).collect();
-        self.queue.sort_by_key(|segment| stored(catalog, segment).is_none());
+        self.queue.sort_by_key(|segment| stored(segment).is_none());
         Ok(())
     }
-}
-
-/// Returns the last archived segment that has transactions of `segment`, which is stored on a
-/// JournalNode.
-fn stored<'a>(catalog: &'a Catalog, segment: &Segment) -> Option<&'a Piece> {
-    let last = segment.last?;
-    let earlier = &catalog.pieces[..catalog.pieces.partition_point(|piece| piece.first <= last)];
-    earlier.iter().rfind(|piece| piece.is_finished).filter(|piece| piece.last >= segment.first)
 }
 
 async fn check(follower: &mut Follower, journal: &JournalSource, segment: &Segment) -> Result<()> {
@@ -97,7 +90,7 @@ async fn check(follower: &mut Follower, journal: &JournalSource, segment: &Segme
     let Some(last) = segment.last.filter(|last| Some(*last) > oldest) else { return Ok(()) };
     let piece =
         Piece { first: segment.first, last, is_finished: true, bytes: 0, written_ms: now_ms() };
-    let is_listed = stored(&timeline.catalog, segment).is_some();
+    let is_listed = timeline.catalog.overlapping_segment(segment.first, last).is_some();
     let read = async { OpStream::of_piece(&timeline.store, &piece).await?.check().await };
     let fault = match is_listed.then_some(read) {
         None => format!("{}/{} is missing", timeline.store, piece.name()),
