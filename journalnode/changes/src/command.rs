@@ -9,7 +9,7 @@ use hadoop_conf::{Configuration, Environment};
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::time::{now_ms, utc};
 use journalnode_backup::input::nameservice::select_nameservice;
-use journalnode_backup::input::time::{parse_bound, parse_time};
+use journalnode_backup::input::time::parse_bound;
 use journalnode_backup::reader::{self, Events, Range, Source};
 use journalnode_client::command::{failed, load_conf, parse_generic};
 use journalnode_client::quorums::{chosen, quorums};
@@ -143,17 +143,17 @@ impl ChangesArgs {
         let parse = |option, text: &Option<String>, after_ms| {
             text.as_ref().map(|text| parse_bound(option, text, now_ms, after_ms)).transpose()
         };
-        let since_ms = parse("--since", &self.since, None)?;
-        let until_ms = parse("--until", &self.until, since_ms)?;
+        let since_ms = parse("--since", &self.since, None)?.map(|since| since.at_ms);
+        let until = parse("--until", &self.until, since_ms)?;
+        let until_ms = until.map(|until| until.at_ms);
         if let Some(since_ms) = since_ms {
             let since = utc(since_ms);
             ensure!(since_ms <= now_ms, "--since is in the future ({since}); check its time zone");
             if let Some(until) = until_ms.filter(|until_ms| *until_ms < since_ms).map(utc) {
                 bail!("--until ({until}) is before --since ({since}); swap the two times");
             }
-            let is_day = |text: &String| parse_time("--until", text, now_ms).is_err();
             ensure!(
-                until_ms != Some(since_ms) || !self.until.as_ref().is_some_and(is_day),
+                !until.is_some_and(|until| until.is_day && until.at_ms == since_ms),
                 "the range is empty, because a day means its midnight ({since}); to search that \
                  whole day, give the next day to --until"
             );

@@ -16,21 +16,29 @@ const ZONE: &str = r"(?<zone>Z|UTC|GMT)?(?:(?<hours>[+-]\d{1,2})(?::?(?<minutes>
 
 /// A time entered by the operator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct GivenTime {
-    at_ms: u64,
+pub struct GivenTime {
+    /// The time in milliseconds since the Unix epoch.
+    pub at_ms: u64,
+    /// Whether the text names only a day, so that its midnight was assumed.
+    pub is_day: bool,
     /// Whether the text has no zone, so that UTC was assumed.
     is_zone_assumed: bool,
 }
 
 /// Parses a restore point. A time without a date means its most recent occurrence. A day alone is
 /// refused, because a restore to midnight would discard the whole day.
-pub fn parse_time(option: &str, text: &str, now_ms: u64) -> Result<u64> {
-    require_zone(option, text.trim(), &|text| read(text, now_ms, now_ms))
+pub(crate) fn parse_time(option: &str, text: &str, now_ms: u64) -> Result<u64> {
+    Ok(require_zone(option, text.trim(), &|text| read(text, now_ms, now_ms))?.at_ms)
 }
 
 /// Parses the start or the end of a search. A day alone means its midnight. A time without a date
 /// means its first occurrence after `after_ms`, or else its most recent occurrence.
-pub fn parse_bound(option: &str, text: &str, now_ms: u64, after_ms: Option<u64>) -> Result<u64> {
+pub fn parse_bound(
+    option: &str,
+    text: &str,
+    now_ms: u64,
+    after_ms: Option<u64>,
+) -> Result<GivenTime> {
     let latest_ms = after_ms.map_or(now_ms, |after_ms| after_ms + DAY_MS);
     let reader = |text: &str| read(text, now_ms, latest_ms).or_else(|| midnight(text, now_ms));
     require_zone(option, text.trim(), &reader)
@@ -42,7 +50,7 @@ fn require_zone(
     option: &str,
     text: &str,
     reader: &dyn Fn(&str) -> Option<GivenTime>,
-) -> Result<u64> {
+) -> Result<GivenTime> {
     let time = reader(text).with_context(|| {
         format!(
             "{option} {text:?} is not a valid time. Use a format such as '2026-12-24 09:11:05 \
@@ -56,11 +64,11 @@ fn require_zone(
         bail!(
             "{option} has no time zone, and this host does not use UTC. For this host's time, \
              which is {}, use {option} '{zoned}'. For {}, use {option} '{text} UTC'",
-            utc(require_zone(option, &zoned, reader)?),
+            utc(require_zone(option, &zoned, reader)?.at_ms),
             utc(time.at_ms)
         );
     }
-    Ok(time.at_ms)
+    Ok(time)
 }
 
 /// Returns the offset that `zone` has when its clocks show `clock_ms`, unless that offset is zero.
@@ -84,18 +92,19 @@ fn read(text: &str, now_ms: u64, latest_ms: u64) -> Option<GivenTime> {
 fn relative(text: &str, now_ms: u64) -> Option<GivenTime> {
     let span = parse_duration(text.to_lowercase().strip_suffix("ago")?.trim()).ok()?;
     let at_ms = now_ms.checked_sub(span.as_millis().try_into().ok()?)?;
-    Some(GivenTime { at_ms, is_zone_assumed: false })
+    Some(GivenTime { at_ms, is_day: false, is_zone_assumed: false })
 }
 
 /// Reads a date, `today` or `yesterday`, with an optional zone, as the start of that day.
 fn midnight(text: &str, now_ms: u64) -> Option<GivenTime> {
     let parts = Regex::new(r"(?i-u)^(today|yesterday|\d+-\d+-\d+)\s*([a-z]*[+-][\d:]+|[a-z]*)$");
     let (_, [day, zone]) = parts.ok()?.captures(text)?.extract();
-    match day.to_lowercase().as_str() {
+    let time = match day.to_lowercase().as_str() {
         "today" => absolute(&format!("00:00 {zone}"), now_ms),
         "yesterday" => absolute(&format!("00:00 {zone}"), now_ms.checked_sub(DAY_MS)?),
         date => absolute(&format!("{date} 00:00 {zone}"), now_ms),
-    }
+    };
+    Some(GivenTime { is_day: true, ..time? })
 }
 
 /// A time without a date means its last occurrence up to `latest_ms`.
@@ -112,7 +121,7 @@ fn absolute(text: &str, latest_ms: u64) -> Option<GivenTime> {
         Some(_) => at_ms,
         None => latest_ms - latest_ms.checked_sub(at_ms)? % DAY_MS,
     };
-    Some(GivenTime { at_ms, is_zone_assumed })
+    Some(GivenTime { at_ms, is_day: false, is_zone_assumed })
 }
 
 #[cfg(test)]
@@ -138,11 +147,11 @@ mod tests {
             ("10 minutes ago", 0, false),
             ("9m 60s ago", 0, false),
         ] {
-            let expected = GivenTime { at_ms: at_ms + millis, is_zone_assumed };
+            let expected = GivenTime { at_ms: at_ms + millis, is_day: false, is_zone_assumed };
             assert_eq!(read(text.trim(), now_ms, now_ms).unwrap(), expected, "{text}");
         }
         assert_eq!(read("10:11:05", now_ms, now_ms).unwrap().at_ms, at_ms - 23 * 3_600_000);
-        let until = |text| parse_bound("--until", text, now_ms, Some(at_ms)).unwrap() - at_ms;
+        let until = |text| parse_bound("--until", text, now_ms, Some(at_ms)).unwrap().at_ms - at_ms;
         assert_eq!(["10:11:05Z", "08:11:05Z"].map(until), [3_600_000, 23 * 3_600_000]);
         for text in ["", "ago", "yesterday", "2026-12-24", "2026-12-24 09:11 PST", "99 years ago"] {
             assert!(read(text, now_ms, now_ms).is_none(), "{text}");
@@ -162,7 +171,8 @@ mod tests {
             ("today +0800", "2026-10-25 16:00", false),
             ("yesterday GMT+8", "2026-10-24 16:00", false),
         ] {
-            let expected = GivenTime { at_ms: parse_utc(expected).unwrap(), is_zone_assumed };
+            let expected =
+                GivenTime { at_ms: parse_utc(expected).unwrap(), is_day: true, is_zone_assumed };
             assert_eq!(midnight(text, now_ms), Some(expected), "{text}");
         }
         for text in ["today PST", "today 09:00", "tomorrow", "2026-02-30", "2026-10"] {

@@ -54,9 +54,10 @@ fn describe(amount: Amount, is_checked: bool) -> String {
         (_, 0) => files(amount.files, amount.bytes),
         _ => format!("{} and {unknown}", files(amount.files, amount.bytes)),
     };
+    let is_nothing = amount.recoverable_files == 0 && amount.recoverable_bytes == 0;
     let recoverable = match amount.recoverable_files {
         _ if !is_checked => return lost,
-        0 if amount.recoverable_bytes == 0 => "nothing".to_owned(),
+        _ if is_nothing => "nothing".to_owned(),
         _ if amount.is_complete() => "all".to_owned(),
         count => files(count + amount.partial_files, amount.recoverable_bytes),
     };
@@ -70,10 +71,12 @@ fn describe(amount: Amount, is_checked: bool) -> String {
         0 => String::new(),
         count => format!(" ({} only in part)", counted(count, "file")),
     };
-    let state = match recoverable.as_str() {
-        _ if amount.has_returned() => "came back",
-        "nothing" => "can come back from the trash or a snapshot",
-        _ => "can come back",
+    let state = if amount.has_returned() {
+        "came back"
+    } else if is_nothing {
+        "can come back from the trash or a snapshot"
+    } else {
+        "can come back"
     };
     format!("{lost}; {recoverable} {state}{partial}{doubt}")
 }
