@@ -21,7 +21,7 @@ use super::store::{Download, Store, Upload};
 
 /// A longer operation is read twice: first for its checksum, and then, if that is correct, into
 /// memory. A damaged length field therefore cannot exhaust the memory.
-const MAX_UNVERIFIED_OP_BYTES: usize = 8 << 20;
+pub(super) const MAX_UNVERIFIED_OP_BYTES: usize = 8 << 20;
 
 /// The size of a read from a local file, which fits into a CPU's cache.
 const FILE_CHUNK_BYTES: usize = 128 << 10;

@@ -1,6 +1,9 @@
 use std::fs;
+use std::os::unix::fs::FileExt;
 
 use hadoop_proto::qjournal::JournalRequestProto;
+use journalnode_log::editlog::HEADER_BYTES;
+use journalnode_log::types::{SegmentFile, TxId};
 use rustix::process::Signal;
 use test_support::edits::Edit;
 
@@ -69,6 +72,30 @@ fn a_search_shows_what_a_majority_has_including_the_last_batch() {
     assert_reports(&search(), 1, "cannot read transactions 4 to 6 from a majority");
     quorum.nodes[2].take().unwrap().stop(Signal::KILL);
     assert_reports(&search(), 2, "cannot read from a majority");
+}
+
+#[test]
+fn a_wrong_length_in_the_in_progress_segment_does_not_fill_the_memory() {
+    const SEGMENT_BYTES: u64 = 200 << 20;
+    let mut quorum = Quorum::formatted(&[]);
+    quorum.start_segment(&ALL, 1);
+    write(&mut quorum, &ALL, 1, 1, &deletions::<2>());
+    let peak_kib = || {
+        let uri = quorum.uri();
+        let mut tool =
+            LiveTool::start(["changes", "--follow", "--json", "--txid", "1-", "-D", &uri]);
+        assert_eq!([1, 2].map(|_| tool.next()["txid"].clone()), [1, 2]);
+        tool.peak_resident_kib()
+    };
+    let intact_kib = peak_kib();
+    let name = SegmentFile::in_progress(TxId(1));
+    let path = quorum.configs[0].path().join(format!("edits/j/current/{name}"));
+    let file = fs::File::options().write(true).open(path).unwrap();
+    let length_offset = HEADER_BYTES + records(1, &deletions::<1>()).len() + 1;
+    file.write_all_at(&[0x7F], length_offset as u64).unwrap();
+    file.set_len(SEGMENT_BYTES).unwrap();
+    let grown_kib = peak_kib().saturating_sub(intact_kib);
+    assert!(grown_kib << 10 < SEGMENT_BYTES / 4, "the memory grew by {grown_kib} KiB");
 }
 
 #[test]

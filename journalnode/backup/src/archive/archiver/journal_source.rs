@@ -244,7 +244,9 @@ impl JournalSource {
         let servers = self.list(TxId(i64::MAX), false).await?.servers;
         // No segment starts at transaction 0, but a JournalNode validates the namespace before it
         // looks up the segment.
-        let calls = servers.iter().map(|server| self.fetch(server, Some(namespace), TxId(0), 0));
+        let calls = servers
+            .iter()
+            .map(async |server| self.request(server, Some(namespace), TxId(0))?.send(0).await);
         let (answers, failures) = gather(calls, |answers| answers.len() >= self.majority()).await;
         self.ensure_majority(answers.len(), &failures)
     }
@@ -256,45 +258,29 @@ impl JournalSource {
         namespace: Option<&Namespace>,
     ) -> Result<OpStream> {
         let name = format!("segment {} on {}", copy.first, copy.server);
-        let answer = self.fetch(&copy.server, namespace, copy.first, 0).await?;
+        let request = self.request(&copy.server, namespace, copy.first)?;
+        let answer = request.send(0).await?;
         let (answer, last) =
             answer.zip(copy.last).with_context(|| format!("{name} no longer exists"))?;
-        let url = self.url(&copy.server, namespace, copy.first)?;
-        let origin = Origin::Url(Arc::clone(&self.http), url, RESPONSE_TIMEOUT);
+        let origin = Origin::Url(request.http, request.url, RESPONSE_TIMEOUT);
         OpStream::of_answer(origin, answer, RESPONSE_TIMEOUT, (copy.first, last), name).await
     }
 
-    fn url(&self, server: &str, namespace: Option<&Namespace>, first: TxId) -> Result<Uri> {
-        let storage = namespace.map(Namespace::storage_info);
-        Ok(segment_url(server, &self.journal, storage.as_ref(), first, true).parse()?)
-    }
-
-    /// Requests a segment, starting at a byte offset. Returns `None` if the node has no such
-    /// segment. Without `namespace`, the node serves whichever namespace it has.
-    pub(crate) async fn fetch(
+    /// Returns the request for a segment. Without `namespace`, the node serves whichever namespace
+    /// it has.
+    pub(super) fn request(
         &self,
         server: &str,
         namespace: Option<&Namespace>,
         first: TxId,
-        offset: u64,
-    ) -> Result<Option<Response<Incoming>>> {
-        let url = self.url(server, namespace, first)?;
-        let answer = timeout(RESPONSE_TIMEOUT, self.http.get_from(url, offset)).await;
-        let answer = answer.ok().with_context(|| format!("the request to {server} timed out"))?;
-        let answer = answer.with_context(|| server.to_owned())?;
-        match answer.status() {
-            StatusCode::OK | StatusCode::PARTIAL_CONTENT => Ok(Some(answer)),
-            StatusCode::NOT_FOUND => Ok(None),
-            StatusCode::FORBIDDEN => match namespace {
-                Some(namespace) => bail!(
-                    "{server} denied access: either the JournalNode does not serve namespace {}, \
-                     or it does not accept this user as a NameNode",
-                    namespace.folder()
-                ),
-                None => bail!("{server} denied access: {NAMENODES_ONLY}"),
-            },
-            status => bail!("{server} responded with {status}"),
-        }
+    ) -> Result<SegmentRequest> {
+        let storage = namespace.map(Namespace::storage_info);
+        Ok(SegmentRequest {
+            http: Arc::clone(&self.http),
+            url: segment_url(server, &self.journal, storage.as_ref(), first, true).parse()?,
+            server: server.to_owned(),
+            folder: namespace.map(Namespace::folder),
+        })
     }
 
     pub(crate) fn ensure_majority(&self, answers: usize, failures: &[String]) -> Result<()> {
@@ -325,6 +311,37 @@ impl JournalSource {
         failures.extend(is_denied.into_inner().then(|| NAMENODES_ONLY.to_owned()));
         self.ensure_majority(answers.len(), &failures)?;
         Ok(answers)
+    }
+}
+
+/// A request for one JournalNode's copy of a segment, which can be sent repeatedly.
+pub(super) struct SegmentRequest {
+    http: Arc<HttpClient>,
+    url: Uri,
+    server: String,
+    /// The name of the requested namespace in the archive.
+    folder: Option<String>,
+}
+
+impl SegmentRequest {
+    /// Requests the segment from a byte offset on. Returns `None` if the node has no such segment.
+    pub(super) async fn send(&self, offset: u64) -> Result<Option<Response<Incoming>>> {
+        let Self { http, url, server, folder } = self;
+        let answer = timeout(RESPONSE_TIMEOUT, http.get_from(url.clone(), offset)).await;
+        let answer = answer.ok().with_context(|| format!("the request to {server} timed out"))?;
+        let answer = answer.with_context(|| server.clone())?;
+        match answer.status() {
+            StatusCode::OK | StatusCode::PARTIAL_CONTENT => Ok(Some(answer)),
+            StatusCode::NOT_FOUND => Ok(None),
+            StatusCode::FORBIDDEN => match folder {
+                Some(folder) => bail!(
+                    "{server} denied access: either the JournalNode does not serve namespace \
+                     {folder}, or it does not accept this user as a NameNode"
+                ),
+                None => bail!("{server} denied access: {NAMENODES_ONLY}"),
+            },
+            status => bail!("{server} responded with {status}"),
+        }
     }
 }
 

@@ -11,12 +11,12 @@ use std::time::Duration;
 use anyhow::Result;
 use hyper::body::Incoming;
 use hyper::{Response, StatusCode};
-use journalnode_log::editlog::{HEADER_BYTES, Header, Op, OpDecoder, encode_header, read_header};
+use journalnode_log::editlog::{BadOp, HEADER_BYTES, Header, Op, OpDecoder, read_header};
 use journalnode_log::types::{LayoutVersion, TxId};
 use tokio::time::Instant;
 
-use super::journal_source::{JournalSource, RESPONSE_TIMEOUT, gather};
-use crate::archive::edits::next_part;
+use super::journal_source::{JournalSource, RESPONSE_TIMEOUT, SegmentRequest, gather};
+use crate::archive::edits::{MAX_UNVERIFIED_OP_BYTES, next_part};
 use crate::archive::namespace::Namespace;
 
 /// The size threshold for a part of the in-progress segment. A part ends as soon as the total size
@@ -66,12 +66,12 @@ impl OpenSegment {
         wanted: Wanted,
     ) -> Result<Self> {
         let (majority, known) = (journal.majority(), usize::from(wanted.is_known));
-        let offset = wanted.position.map_or(0, |position| position.offset);
         let downloads = AtomicUsize::new(0);
         let calls = servers.iter().map(async |server| {
-            let answer = journal.fetch(server, namespace, wanted.segment, offset).await?;
+            let request = journal.request(server, namespace, wanted.segment)?;
+            let copy = CopyReader::open(request, wanted).await?;
             downloads.fetch_add(1, Relaxed);
-            let copy = CopyReader::new(answer, wanted).fill().await;
+            let copy = copy.fill().await;
             downloads.fetch_sub(1, Relaxed);
             copy
         });
@@ -133,6 +133,7 @@ fn agreed(copies: &[CopyReader], majority: usize) -> (usize, usize) {
 
 /// Reads one JournalNode's copy of the segment.
 struct CopyReader {
+    request: SegmentRequest,
     /// The response; `None` after the end of its body.
     answer: Option<Response<Incoming>>,
     /// The number of bytes that remain to be skipped to reach the read position, if the node does
@@ -153,27 +154,36 @@ struct CopyReader {
 }
 
 impl CopyReader {
-    fn new(answer: Option<Response<Incoming>>, wanted: Wanted) -> Self {
-        let is_whole = answer.as_ref().is_some_and(|answer| answer.status() == StatusCode::OK);
+    async fn open(request: SegmentRequest, wanted: Wanted) -> Result<Self> {
+        let Wanted { segment, since, position, .. } = wanted;
         let mut reader = Self {
-            answer,
+            request,
+            answer: None,
             unwanted_bytes: 0,
             begun: Instant::now(),
             skipping: Duration::ZERO,
             header: Vec::new(),
-            layout_version: None,
-            decoder: Some(OpDecoder::default()),
-            next: wanted.segment,
-            since: wanted.since,
-            offset: HEADER_BYTES as u64,
+            layout_version: position.map(|position| position.layout_version),
+            decoder: None,
+            next: if position.is_some() { since } else { segment },
+            since,
+            offset: position.map_or(HEADER_BYTES as u64, |position| position.offset),
             ops: Vec::new(),
         };
-        if let Some(Position { offset, layout_version }) = wanted.position {
-            reader.feed(&encode_header(layout_version));
-            (reader.next, reader.offset) = (wanted.since, offset);
-            reader.unwanted_bytes = if is_whole { offset } else { 0 };
-        }
-        reader
+        let offset = position.map_or(0, |position| position.offset);
+        reader.download(offset, MAX_UNVERIFIED_OP_BYTES).await?;
+        Ok(reader)
+    }
+
+    /// Starts a download at `offset`, which is 0 or the offset of `next`. Only operations of at
+    /// most `op_bytes` are buffered before their checksums are known to be correct.
+    async fn download(&mut self, offset: u64, op_bytes: usize) -> Result<()> {
+        self.answer = self.request.send(offset).await?;
+        let is_whole = self.answer.as_ref().is_some_and(|it| it.status() == StatusCode::OK);
+        self.unwanted_bytes = if is_whole { offset } else { 0 };
+        self.begun = Instant::now();
+        self.decoder = Some(OpDecoder::bounded(offset, op_bytes));
+        Ok(())
     }
 
     /// Reads until a full part is buffered, or to the end of the padding. The padding is read
@@ -194,6 +204,7 @@ impl CopyReader {
                     Some(part) => self.feed(&part),
                     None => self.answer = None,
                 },
+                Err(BadOp::Oversized(size)) => self.download(self.offset, size).await?,
                 Ok(Some(_)) | Err(_) => self.decoder = None,
             }
         }
@@ -207,9 +218,11 @@ impl CopyReader {
             self.skipping = self.begun.elapsed();
         }
         let bytes = &bytes[unwanted as usize..];
-        self.header.extend(bytes.iter().take(HEADER_BYTES - self.header.len()));
-        if let Header::Intact { layout_version, .. } = read_header(&self.header) {
-            self.layout_version = Some(layout_version);
+        if self.layout_version.is_none() {
+            self.header.extend(bytes.iter().take(HEADER_BYTES - self.header.len()));
+            if let Header::Intact { layout_version, .. } = read_header(&self.header) {
+                self.layout_version = Some(layout_version);
+            }
         }
         if let Some(decoder) = &mut self.decoder {
             decoder.feed(bytes);
@@ -219,13 +232,13 @@ impl CopyReader {
 
 #[cfg(test)]
 mod tests {
-    use std::io::{Read, Write};
+    use std::io::{BufRead, BufReader, Read, Write};
     use std::net::TcpListener;
 
     use hadoop_conf::QuorumJournalUri;
     use hadoop_health::web::Credentials;
     use hadoop_ipc::client::Identity;
-    use journalnode_log::editlog::encode_op;
+    use journalnode_log::editlog::{encode_header, encode_op};
 
     use super::*;
 
@@ -259,5 +272,57 @@ mod tests {
         };
         let segment = OpenSegment::read(&journal, &servers, None, wanted).await.unwrap();
         assert_eq!(segment.copies.len(), 3);
+    }
+
+    /// Serves a segment until the test ends, as Hadoop's JournalNode does or with HTTP ranges.
+    fn serve_repeatedly(segment: Vec<u8>, has_ranges: bool) -> String {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let server = format!("http://{}", listener.local_addr().unwrap());
+        std::thread::spawn(move || {
+            for mut stream in listener.incoming().flatten() {
+                let lines = BufReader::new(&stream).lines().map(Result::unwrap);
+                let headers: Vec<_> = lines.take_while(|line| !line.is_empty()).collect();
+                let range = headers.iter().find_map(|line| line.split_once(": bytes="));
+                let (status, body) = match range.filter(|_| has_ranges) {
+                    Some((_, range)) => {
+                        (206, &segment[range.trim_end_matches('-').parse().unwrap()..])
+                    }
+                    None => (200, &segment[..]),
+                };
+                let _ = write!(stream, "HTTP/1.1 {status} OK\r\nConnection: close\r\n\r\n");
+                let _ = stream.write_all(body);
+            }
+        });
+        server
+    }
+
+    #[tokio::test]
+    async fn a_long_operation_is_read_only_if_its_checksum_is_correct() {
+        let uri = QuorumJournalUri::parse("qjournal://a/j").unwrap();
+        let journal =
+            JournalSource::of(&uri, None, &Identity::Claimed(None), &Credentials::default());
+        let ops = [(1, 0), (2, MAX_UNVERIFIED_OP_BYTES), (3, 0)]
+            .map(|(txid, bytes)| encode_op(3, TxId(txid), &vec![7; bytes]));
+        let intact = [&encode_header(LayoutVersion::CURRENT)[..], &ops.concat()].concat();
+        let mut damaged = intact.clone();
+        damaged[1000] = 8;
+        for (content, has_ranges, count) in
+            [(&intact, true, 3), (&intact, false, 3), (&damaged, true, 1)]
+        {
+            let servers = [serve_repeatedly(content.clone(), has_ranges)];
+            let wanted = Wanted {
+                segment: TxId(1),
+                since: TxId(1),
+                is_known: false,
+                position: None,
+                finishes_downloads: true,
+            };
+            let mut segment = OpenSegment::read(&journal, &servers, None, wanted).await.unwrap();
+            let mut read = Vec::new();
+            while let Some(part) = segment.next_part().await {
+                read.extend(part.ops.into_iter().map(|op| op.bytes));
+            }
+            assert!(read == ops[..count], "{} of {count} operations", read.len());
+        }
     }
 }

@@ -21,6 +21,10 @@ use crate::archive::store::Store;
 
 const DECODED_CHUNK_BYTES: usize = 64 << 10;
 
+/// Hadoop limits the entries of a directory so that their message stays below 64 MiB. A message
+/// that seems to be longer than this has a damaged length.
+const MAX_SECTION_MESSAGE_BYTES: usize = 128 << 20;
+
 const ROOT_ID: u64 = 16385;
 const SECTIONS: [&str; 4] = ["INODE", "INODE_DIR", "INODE_REFERENCE", "SNAPSHOT"];
 
@@ -233,6 +237,9 @@ impl<F: FnMut(usize, &[u8]) -> io::Result<()>> Write for MessageSplitter<F> {
             used = self.buffer.len() - rest.len();
         }
         self.buffer.drain(..used);
+        if self.buffer.len() > MAX_SECTION_MESSAGE_BYTES {
+            return Err(io::Error::other("the fsimage has a message with an invalid length"));
+        }
         Ok(bytes.len())
     }
 
