@@ -7,6 +7,7 @@ mod change;
 mod command;
 mod cursor;
 mod format;
+mod glob_set;
 mod held;
 mod operations;
 mod period;

@@ -5,8 +5,7 @@ use std::path::Path;
 
 use anyhow::{Result, ensure};
 use itertools::{Itertools, iproduct};
-use journalnode_backup::input::glob::{Relation, logged_relation, parse};
-use journalnode_log::editlog::Text;
+use journalnode_backup::input::glob::{Relation, parse, relation};
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -66,7 +65,7 @@ fn compare(root: &Path, release: Release) -> Result<()> {
         with_matches += usize::from(!matches.is_empty());
         let differs = |path: &&String| {
             let expected = matches.split_whitespace().any(|found| path.starts_with(found));
-            let relations = globs.iter().map(|glob| logged_relation(glob, Text(path.as_bytes())));
+            let relations = globs.iter().map(|glob| relation(glob, path));
             let is_match = relations.max() == Some(Relation::Inside);
             // A name with special characters also stands for itself.
             let may_be_literal = path.contains(['*', '?', '[', '\\', '{']);

@@ -109,10 +109,35 @@ fn measure_file(root: &Path, txns: u64) -> Result<()> {
     ] {
         time(words, journalnode(words)?.arg(&file), peer)?;
     }
+    measure_many_paths(&file)?;
     let noise: Vec<u8> = (0..txns / 3).map(|_| rand::random()).collect();
     fs::write(&file, [&encode_header(LayoutVersion::CURRENT)[..], &noise].concat())?;
     let label = format!("dump --all of {} MB of noise", noise.len() / 1_000_000);
     time(&label, journalnode("dump --all")?.arg(&file), None).map(drop)
+}
+
+/// Compares searches for many patterns with a search for one path. Few operations match, so that
+/// the output takes little of the time.
+fn measure_many_paths(file: &Path) -> Result<()> {
+    let search = |label: &str, patterns: Vec<String>, peer| {
+        let mut command = journalnode("changes")?;
+        time(&format!("changes, {label}"), command.args(patterns).arg("--files").arg(file), peer)
+    };
+    let peer = Some(("one path", search("one path", vec![PATH.to_owned()], None)?));
+    let cases: [(_, _, fn(usize) -> String); 6] = [
+        ("paths with a common prefix", 1000, |n| format!("/data/db3/table{n}7")),
+        ("paths without one", 1000, |n| format!("/{}{n}/x", ["data", "logs/app-", "", "u"][n % 4])),
+        ("files", 1000, |n| {
+            format!("/data/db{}/table{}/day=0/part-{n:05}.parquet", n % 7, n % 300)
+        }),
+        ("globs with a common prefix", 100, |n| format!("/data/*/table{}?", n + 29)),
+        ("globs without one", 100, |n| format!("/*/*{n}/[a-z]*{n}x")),
+        ("globs for file names", 100, |n| format!("/data/*/*/*/*-{n:03}00*.parquet")),
+    ];
+    for (label, count, pattern) in cases {
+        search(&format!("{count} {label}"), (0..count).map(pattern).collect(), peer)?;
+    }
+    Ok(())
 }
 
 fn start(

@@ -1,16 +1,20 @@
 //! Paths, and glob patterns as `hdfs dfs` accepts them.
 
-use std::sync::LazyLock;
+use std::iter::Peekable;
+use std::str::Chars;
+use std::sync::{LazyLock, OnceLock};
 
 use anyhow::{Context, Result, bail, ensure};
-use journalnode_log::editlog::Text;
-use regex::Regex;
+use regex::{Regex, bytes};
 
 /// The maximum number of paths to which braces may expand.
 const MAX_ALTERNATIVES: usize = 10_000;
 
 /// A set of characters in brackets. A `]` at its start is a member.
 const SET: &str = r"\[[!^]?\]?(?:\\[^/]|[^\]\\/])*\]";
+
+/// The regular expression for `*`.
+const ANY_TEXT: &str = "(?-u:[^/])*";
 
 /// A pattern without braces, as the names between its slashes.
 pub type Glob = Vec<Component>;
@@ -19,7 +23,10 @@ pub type Glob = Vec<Component>;
 #[derive(Clone, Debug)]
 pub struct Component {
     pub(crate) text: String,
-    glob: Option<Regex>,
+    /// A regular expression for each character, wildcard and set; `None` if the name is literal.
+    parts: Option<Vec<String>>,
+    /// The compiled `parts`. The compilation is slow, and most commands never need its result.
+    regex: OnceLock<Option<bytes::Regex>>,
 }
 
 /// Where a path is in relation to the paths that a pattern matches.
@@ -38,21 +45,35 @@ pub(crate) fn names(path: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Returns where `path` is in relation to the matches of `glob`.
-pub(crate) fn relation(glob: &Glob, path: &str) -> Relation {
-    logged_relation(glob, Text(path.as_bytes()))
-}
-
-/// Like `relation`, for a path in the edit log. Only the names that need it are decoded.
-pub fn logged_relation(glob: &Glob, path: Text<'_>) -> Relation {
-    let mut names = path.0.split(|byte| *byte == b'/').filter(|name| !matches!(name, [] | [b'.']));
+pub fn relation(glob: &Glob, path: &str) -> Relation {
+    let mut names = names(path);
     for component in glob {
         match names.next() {
             None => return Relation::Above,
-            Some(name) if !component.matches(Text(name)) => return Relation::Outside,
+            Some(name) if !component.matches(name) => return Relation::Outside,
             Some(_) => {}
         }
     }
     Relation::Inside
+}
+
+/// Translates `glob` to a regular expression for UTF-8 bytes. The expression matches the beginning
+/// of each path that is [`Relation::Inside`], if a slash follows each name of the path instead of
+/// preceding it.
+pub fn to_regex(glob: &Glob) -> String {
+    let translate = |(position, Component { text, parts, .. }): (usize, &Component)| {
+        let literal = regex::escape(text);
+        match parts.as_deref() {
+            None => format!("{literal}/"),
+            // An automaton that read the rest of the name would need a state for each combination
+            // of the patterns that have matched so far.
+            Some([start @ .., end]) if end == ANY_TEXT && position + 1 == glob.len() => {
+                format!("(?:{literal}/|{}(?s-u:.))", start.concat())
+            }
+            Some(parts) => format!("(?:{literal}|{})/", parts.concat()),
+        }
+    };
+    glob.iter().enumerate().map(translate).collect()
 }
 
 /// Returns an ASCII text with which all matches of `glob` begin.
@@ -173,55 +194,64 @@ fn ensure_supported(path: &str) -> Result<()> {
 
 impl Component {
     fn new(text: &str) -> Self {
-        let glob = text.contains(['*', '?', '[', '\\']).then(|| compile(text)).flatten();
-        Self { text: text.to_owned(), glob }
+        let parts = text.contains(['*', '?', '[', '\\']).then(|| translate(text)).flatten();
+        Self { text: text.to_owned(), parts, regex: OnceLock::new() }
     }
 
     pub(crate) fn is_special(&self) -> bool {
-        self.glob.is_some() || self.text.contains(['{', '}'])
+        self.parts.is_some() || self.text.contains(['{', '}'])
     }
 
     pub(crate) fn spells(&self, name: &str) -> bool {
         name != "*" && self.text == name || self.text == "\\*" && name == "*"
     }
 
-    fn matches(&self, name: Text<'_>) -> bool {
-        if self.text == "*" || self.glob.is_none() && self.text.is_ascii() {
-            return self.text == "*" || self.text.as_bytes() == name.0;
-        }
-        let name = name.to_str();
-        self.text == name || self.glob.as_ref().is_some_and(|glob| glob.is_match(&name))
+    fn matches(&self, name: &str) -> bool {
+        let is_match = |parts: &Vec<String>| {
+            let compile = || bytes::Regex::new(&format!("^{}$", parts.concat())).ok();
+            self.regex.get_or_init(compile).as_ref().is_some_and(|it| it.is_match(name.as_bytes()))
+        };
+        self.text == "*" || self.text == name || self.parts.as_ref().is_some_and(is_match)
     }
 }
 
-/// Translates one name of a pattern; `None` if it is not a valid glob.
-fn compile(glob: &str) -> Option<Regex> {
-    let escaped = |c: char| regex::escape(c.encode_utf8(&mut [0; 4]));
-    let mut regex = String::from("^(?s:");
+/// Translates one name of a pattern; `None` if it is not a valid glob. No part matches a slash.
+fn translate(glob: &str) -> Option<Vec<String>> {
+    let mut parts = Vec::new();
     let mut chars = glob.chars().peekable();
     while let Some(c) = chars.next() {
-        match c {
-            '*' => regex += ".*",
-            '?' => regex += ".",
-            '\\' => regex += &escaped(chars.next()?),
-            '[' => {
-                regex += if chars.next_if(|c| "!^".contains(*c)).is_some() { "[^" } else { "[" };
-                loop {
-                    regex += &escaped(member(&mut chars)?);
-                    let mut ahead = chars.clone();
-                    if ahead.next() == Some('-') && ahead.peek() != Some(&']') {
-                        regex += &format!("-{}", escaped(member(&mut ahead)?));
-                        chars = ahead;
-                    }
-                    if chars.next_if_eq(&']').is_some() {
-                        break regex += "]";
-                    }
-                }
-            }
-            other => regex += &escaped(other),
+        parts.push(match c {
+            '*' => ANY_TEXT.to_owned(),
+            '?' => "[^/]".to_owned(),
+            '\\' => escaped(chars.next()?),
+            '[' => format!("[{}&&[^/]]", translate_set(&mut chars)?),
+            other => escaped(other),
+        });
+    }
+    Some(parts)
+}
+
+/// Translates a set whose opening bracket has been read; `None` if the set is invalid.
+fn translate_set(chars: &mut Peekable<Chars<'_>>) -> Option<String> {
+    let is_negated = chars.next_if(|c| "!^".contains(*c)).is_some();
+    let mut regex = String::from(if is_negated { "[^" } else { "[" });
+    loop {
+        let first = member(chars)?;
+        regex += &escaped(first);
+        let mut ahead = chars.clone();
+        if ahead.next() == Some('-') && ahead.peek() != Some(&']') {
+            let last = member(&mut ahead).filter(|last| first <= *last)?;
+            regex += &format!("-{}", escaped(last));
+            *chars = ahead;
+        }
+        if chars.next_if_eq(&']').is_some() {
+            return Some(regex + "]");
         }
     }
-    Regex::new(&(regex + ")$")).ok()
+}
+
+fn escaped(c: char) -> String {
+    regex::escape(c.encode_utf8(&mut [0; 4]))
 }
 
 /// Reads one character of a set.
