@@ -83,6 +83,12 @@ impl<'a, F: Files> Listings<'a, F> {
         Self { files, listed, lookups, closed_files }
     }
 
+    /// Returns how many paths have been looked up, which is a measure of the planner's work.
+    #[cfg(test)]
+    pub(super) fn count_lookups(&self) -> usize {
+        self.lookups.borrow().values().sum()
+    }
+
     pub(crate) fn hdfs(&self) -> Result<&'a F> {
         self.files.context("HDFS is not available")
     }

@@ -42,9 +42,13 @@ fn record<T>(timeline: &mut Timeline<T>, txid: TxId, value: T) {
     timeline.push((txid, value));
 }
 
+/// Returns the part of a timeline up to and including a transaction.
+fn until<T>(timeline: &Timeline<T>, txid: TxId) -> &[(TxId, T)] {
+    &timeline[..timeline.partition_point(|(since, _)| *since <= txid)]
+}
+
 fn value_at<T>(timeline: &Timeline<Option<T>>, txid: TxId) -> Option<&T> {
-    let known = timeline.partition_point(|(since, _)| *since <= txid);
-    timeline[..known].last()?.1.as_ref()
+    until(timeline, txid).last()?.1.as_ref()
 }
 
 #[derive(Default)]
@@ -63,7 +67,7 @@ pub(super) struct Inode {
 impl Inode {
     /// Returns the transaction that gave the inode the place that it had after `txid`.
     pub(super) fn placed_at(&self, txid: TxId) -> TxId {
-        self.places.iter().map(|(since, _)| *since).rfind(|it| *it <= txid).unwrap_or(BEGINNING)
+        until(&self.places, txid).last().map_or(BEGINNING, |(since, _)| *since)
     }
 
     /// Returns the first transaction from `txid` on that gave the directory an entry `name`.
@@ -85,7 +89,6 @@ impl Inode {
 }
 
 /// A rename of Hadoop 2 whose target was assumed to be free, although it may have been a directory.
-#[derive(Clone)]
 pub(super) struct AssumedRename {
     pub(super) txid: TxId,
     pub(super) at_ms: Option<u64>,
@@ -93,6 +96,13 @@ pub(super) struct AssumedRename {
     pub(super) old_name: String,
     pub(super) parent: InodeId,
     pub(super) new_name: String,
+}
+
+/// The transaction with which an inode has left a directory.
+pub(super) struct Departure {
+    pub(super) txid: TxId,
+    pub(super) parent: InodeId,
+    pub(super) child: InodeId,
 }
 
 pub(super) struct ExpiredSnapshot {
@@ -196,19 +206,29 @@ impl History {
         moves.min_by_key(|(at, _)| std::cmp::Reverse(*at)).unwrap_or((BEGINNING, id))
     }
 
-    /// Whether any of `ids` is one of `tops`, or has been below one of them at any time.
-    pub(super) fn was_ever_within(&self, ids: [InodeId; 2], tops: &HashSet<InodeId>) -> bool {
-        let mut pending = if tops.is_empty() { Vec::new() } else { ids.to_vec() };
-        let mut visited = HashSet::new();
-        while let Some(id) = pending.pop() {
-            if tops.contains(&id) {
-                return true;
-            } else if visited.insert(id) {
-                let places = self.inode(id).places.iter().flat_map(|(_, place)| place);
-                pending.extend(places.map(|(parent, _)| *parent));
-            }
+    /// Returns the inodes that were in a directory after `txid`, or that entered it later.
+    pub(super) fn children_since(&self, id: InodeId, txid: TxId) -> impl Iterator<Item = InodeId> {
+        let timelines = self.inode(id).entries.values();
+        let since = timelines.flat_map(move |all| &all[until(all, txid).len().saturating_sub(1)..]);
+        since.filter_map(|(_, child)| *child)
+    }
+
+    /// Returns each time that an inode has left a directory, in transaction order.
+    pub(super) fn departures(&self) -> Vec<Departure> {
+        let mut departures = Vec::new();
+        for (position, inode) in self.inodes.iter().enumerate() {
+            departures.extend(inode.places.array_windows().filter_map(
+                |[(_, place), (txid, _)]| {
+                    Some(Departure {
+                        txid: *txid,
+                        parent: place.as_ref()?.0,
+                        child: InodeId(position),
+                    })
+                },
+            ));
         }
-        false
+        departures.sort_by_key(|departure| departure.txid);
+        departures
     }
 
     /// Returns the time of a transaction, or 0 if the transaction precedes the window.

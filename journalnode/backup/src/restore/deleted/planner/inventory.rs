@@ -1,6 +1,6 @@
 //! The removed files and directories, each with the source from which it can come back.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use hadoop_proto::client_protocol::FileStatus;
 use itertools::Itertools;
@@ -12,7 +12,7 @@ use super::losses::{Amount, ROW_GAP_MS};
 use super::names::{is_auxiliary, is_hidden, table_of};
 use super::pattern::Pattern;
 use super::removal::Removal;
-use crate::archive::{PathMap, is_within, lineage};
+use crate::archive::{PathMap, lineage};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Item {
@@ -88,17 +88,20 @@ impl Inventory {
 
     /// Returns the topmost ancestors that were moved after the loss, with their present paths.
     pub(crate) fn moved_parents(&self) -> PathMap<&str> {
+        let sources = self.operations.iter().filter_map(|removal| match &removal.change {
+            Change::Renamed(from, _) | Change::Replaced(from, _) => {
+                Some(from.trim_end_matches('/'))
+            }
+            _ => None,
+        });
+        let own_moves: HashSet<_> = sources.collect();
         let mut moved = PathMap::default();
         for (path, item) in self.items.0.iter().filter(|(_, item)| item.is_parent) {
-            let is_own_move = |removal: &Removal| match &removal.change {
-                Change::Renamed(from, _) | Change::Replaced(from, _) => is_within(path, from),
-                _ => false,
-            };
             if let Some(Source { location, snapshot: None, .. }) = &item.source
                 && location != path
                 && !location.split('/').any(is_auxiliary)
                 && moved.above(path).next().is_none()
-                && !self.operations.iter().any(is_own_move)
+                && !lineage(path).any(|it| own_moves.contains(it))
             {
                 moved.0.insert(path.clone(), location.as_str());
             }

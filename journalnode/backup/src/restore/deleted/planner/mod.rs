@@ -146,7 +146,8 @@ impl<'a, E: Edits, F: Files> Planner<'a, E, F> {
             let search = Search::run(self.edits, self.pattern, recent).await?;
             let removals = &search.removals;
             let moment = removals.first().map_or(TxId(0), |first| first.moment);
-            let measure = async |surveyor: &mut Surveyor<'_, F>| surveyor.rows(removals).await;
+            let measure =
+                async |surveyor: &mut Surveyor<'_, F>| surveyor.rows(removals, is_exhaustive).await;
             let mut rows = self.survey(removals, moment, measure).await?.1;
             let lossy = || rows.iter().rev().filter(|row| row.has_lost_data()).map(Loss::first);
             let latest = lossy().next().map(|first| first.at_ms);

@@ -32,7 +32,7 @@ const POINTER_GAP_MS: u64 = 5_000;
 pub(super) struct View {
     /// The transaction after which the view shows the namespace.
     pub(super) txid: TxId,
-    top: InodeId,
+    pub(super) top: InodeId,
     snapshot: Option<Rc<Snapshot>>,
     /// The path of a snapshot that has expired. Only the copies of earlier runs remain of it.
     expired: Option<String>,
@@ -122,8 +122,21 @@ impl<'a, F: Files> Surveyor<'a, F> {
     }
 
     /// Groups the removals into rows, each with the amount that its own command finds.
-    pub(super) async fn rows(&mut self, removals: &[Removal]) -> Result<Vec<Loss>> {
-        let mut rows = group(self.measure(removals).await?, removals, &self.history);
+    ///
+    /// A rename loses nothing, but its measurement visits the whole renamed tree. Therefore only the
+    /// last rename of each inode has a row, unless `is_exhaustive` is set and no data was lost.
+    pub(super) async fn rows(
+        &mut self,
+        removals: &[Removal],
+        is_exhaustive: bool,
+    ) -> Result<Vec<Loss>> {
+        let measured = self.without_earlier_renames(removals);
+        let mut rows = group(self.measure(&measured).await?, removals, &self.history);
+        if is_exhaustive && measured.len() < removals.len() && !rows.iter().any(Loss::has_lost_data)
+        {
+            rows =
+                group(self.measure(&removals.iter().collect_vec()).await?, removals, &self.history);
+        }
         for row in &mut rows {
             let selected = row.txids.iter().flat_map(|range| {
                 let rest = &removals[removals.partition_point(|one| one.txid < *range.start())..];
@@ -137,6 +150,18 @@ impl<'a, F: Files> Surveyor<'a, F> {
         Ok(rows)
     }
 
+    /// Omits each rename of an inode that was renamed again later.
+    fn without_earlier_renames<'r>(&self, removals: &'r [Removal]) -> Vec<&'r Removal> {
+        let mut renamed = HashSet::new();
+        let is_kept = |one: &&Removal| {
+            one.kind != RemovalKind::Renamed
+                || self.history.known(&one.path, one.moment).is_none_or(|id| renamed.insert(id))
+        };
+        let mut kept = removals.iter().rev().filter(is_kept).collect_vec();
+        kept.reverse();
+        kept
+    }
+
     /// Recognizes the deletion with which `hdfs dfs -put -f` overwrites a file.
     fn classify(&self, removal: &Removal) -> Removal {
         let upload = self.history.known(&format!("{}{UPLOAD_SUFFIX}", removal.path), removal.txid);
@@ -148,9 +173,9 @@ impl<'a, F: Files> Surveyor<'a, F> {
     }
 
     /// Returns the loss of each operation by itself.
-    async fn measure(&mut self, removals: &[Removal]) -> Result<Vec<Loss>> {
+    async fn measure(&mut self, removals: &[&Removal]) -> Result<Vec<Loss>> {
         let mut losses = Vec::new();
-        for removal in removals {
+        for &removal in removals {
             let Removal { path, txid, .. } = removal;
             // Table formats rewrite their pointers all the time.
             if is_pointer(path) && !self.pattern.is_exactly(path) && self.is_rewritten(removal) {

@@ -20,6 +20,9 @@ pub(super) const LOOKBACK_MS: u64 = 3_600_000;
 /// How far before a moment the edits are read at most, unless a source is an older snapshot.
 const MAX_AGE_MS: u64 = 48 * 3_600_000;
 
+/// The number of paths that an [`Interest`] may copy for each path or move that it follows.
+const COPIES_PER_PATH: usize = 4;
+
 /// How far back a window reaches.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Reach {
@@ -108,32 +111,51 @@ impl Window {
 /// The paths whose edits matter, each with whether the edits below it matter too. Edits of their
 /// ancestors always matter. The set only grows, because a superfluous edit does no harm.
 #[derive(Default)]
-struct Interest(PathMap<bool>);
+struct Interest {
+    paths: PathMap<bool>,
+    /// The number of paths that may still be copied one by one when their directory moves. Without
+    /// this budget, each move would copy all paths of its directory, including earlier copies. On
+    /// Hadoop 2, the directory into which a file is moved counts as the file's possible new name.
+    spare_copies: usize,
+}
 
 impl Interest {
     fn add(&mut self, path: String, is_deep: bool) {
+        self.spare_copies += COPIES_PER_PATH;
+        self.insert(path, is_deep);
+    }
+
+    fn insert(&mut self, path: String, is_deep: bool) {
         if !self.covers(&path) {
-            *self.0.0.entry(path).or_default() |= is_deep;
+            *self.paths.0.entry(path).or_default() |= is_deep;
         }
     }
 
     fn covers(&self, path: &str) -> bool {
-        self.0.above(path).any(|(_, is_deep)| *is_deep)
+        self.paths.above(path).any(|(_, is_deep)| *is_deep)
     }
 
     fn concerns(&self, path: &str) -> bool {
-        self.covers(path) || self.0.within(path.trim_end_matches('/')).next().is_some()
+        self.covers(path) || self.paths.within(path.trim_end_matches('/')).next().is_some()
     }
 
-    /// Takes the same interest in `new` as in `known`.
+    /// Takes the same interest in `new` as in `known`. If that needs too many copies, takes an
+    /// interest in everything below `new` instead.
     fn copy(&mut self, known: &str, new: &str) {
         if self.covers(known) {
             return self.add(new.to_owned(), true);
+        } else if self.covers(new) {
+            return;
         }
-        let moved = self.0.within(known).map(|(path, is_deep)| (&path[known.len()..], *is_deep));
-        let moved: Vec<_> =
-            moved.map(|(rest, is_deep)| (format!("{new}{rest}"), is_deep)).collect();
-        moved.into_iter().for_each(|(path, is_deep)| self.add(path, is_deep));
+        let count = self.paths.within(known).take(self.spare_copies + 1).count();
+        if count > self.spare_copies {
+            self.spare_copies = 0;
+            return self.add(new.to_owned(), true);
+        }
+        self.spare_copies -= count;
+        let rename = |(path, is_deep): (&String, &bool)| (path.replacen(known, new, 1), *is_deep);
+        let moved: Vec<_> = self.paths.within(known).map(rename).collect();
+        moved.into_iter().for_each(|(path, is_deep)| self.insert(path, is_deep));
     }
 
     fn follow_forward(&mut self, edit: &Edit) {
@@ -179,4 +201,38 @@ fn moves(edit: &Edit) -> impl Iterator<Item = (&str, String)> {
         }
     }
     targets.into_iter()
+}
+
+#[cfg(test)]
+mod tests {
+    use itertools::iproduct;
+
+    use super::*;
+
+    const COUNT: usize = 12;
+
+    /// Follows renames of Hadoop 2 backwards, and returns the number of paths of interest.
+    fn follow(renames: impl Iterator<Item = (String, String)>, removed: &[String]) -> usize {
+        let mut interest = Interest::default();
+        removed.iter().for_each(|path| interest.add(path.clone(), true));
+        for (from, to) in Vec::from_iter(renames).into_iter().rev() {
+            let effect = Effect::Changed(Change::Renamed(from, to));
+            let edit = Edit { txid: TxId(1), at_ms: None, effect, may_move_inside: true };
+            assert!(interest.follow_backward(&edit, |_| false), "{edit:?}");
+        }
+        assert!((0..COUNT).all(|file| interest.covers(&format!("/0/{file}"))));
+        interest.paths.0.len()
+    }
+
+    #[test]
+    fn the_paths_of_interest_grow_linearly_with_the_moves() {
+        let files = |directory| Vec::from_iter((0..COUNT).map(|it| format!("/{directory}/{it}")));
+        // Each of the two possible targets of a move adds up to two paths, and earns their copies.
+        let limit = |moves| (COUNT + 4 * moves) * (1 + COPIES_PER_PATH);
+        let moves = iproduct!(0..4, 0..COUNT)
+            .map(|(hop, file)| (format!("/{hop}/{file}"), format!("/{}", hop + 1)));
+        assert!(follow(moves, &files(4)) <= limit(4 * COUNT));
+        let renames = (0..COUNT).map(|hop| (format!("/{hop}"), format!("/{}", hop + 1)));
+        assert!(follow(renames, &files(COUNT)) <= limit(COUNT));
+    }
 }

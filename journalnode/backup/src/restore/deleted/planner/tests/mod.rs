@@ -1,5 +1,6 @@
 mod histories;
 mod later_work;
+mod many_moves;
 mod moments;
 mod namespace;
 mod newer_files;
