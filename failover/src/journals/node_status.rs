@@ -1,6 +1,6 @@
 //! Decides whether a new active NameNode could write to a majority of the JournalNodes.
 
-use hadoop_conf::majority;
+use hadoop_conf::{is_majority_lost, majority};
 
 /// What a check has found out about one JournalNode so far.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,7 +46,7 @@ pub(super) fn judge_quorum(nodes: &[NodeStatus]) -> Option<Result<(), String>> {
     }
     let faults: Vec<_> = nodes.iter().filter_map(NodeStatus::fault).collect();
     let count = faults.len();
-    (total - count < majority(total)).then(|| {
+    is_majority_lost(count, total).then(|| {
         Err(format!("{count} of {total} JournalNodes are unavailable ({})", faults.join("; ")))
     })
 }

@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
 use clap::Args;
+use hadoop_conf::is_majority_lost;
 use hadoop_health::file_system::roll_edits;
 use hadoop_health::model::{NameNodeState, NameserviceInfo, Readiness, SyncState};
 use hadoop_health::namenode::NameNodePages;
@@ -180,7 +181,7 @@ fn check_target(
 fn lacks_nodes_in_service(nameservice: &NameserviceInfo) -> bool {
     let unusable = [SyncState::OutOfService, SyncState::Excluded, SyncState::NotFormatted];
     let lost: usize = unusable.into_iter().map(|state| nameservice.journal.count(state)).sum();
-    lost > 0 && lost * 2 >= nameservice.journal.nodes.len()
+    lost > 0 && is_majority_lost(lost, nameservice.journal.nodes.len())
 }
 
 async fn fail_over(

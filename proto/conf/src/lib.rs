@@ -43,6 +43,6 @@ pub use error::{
 };
 pub use generic_options::GenericOptions;
 pub use own_journal::{JournalLookupError, own_journal};
-pub use quorum::majority;
+pub use quorum::{is_majority_lost, majority};
 pub use redaction::{redact_command, redact_old_report, secret_keys};
 pub use values::{TimeUnit, java_trim, trimmed_strings};

@@ -6,7 +6,7 @@ pub(super) mod restart;
 
 use std::ops::RangeInclusive;
 
-use hadoop_conf::majority;
+use hadoop_conf::{is_majority_lost, majority};
 use serde::{Deserialize, Serialize};
 
 use self::restart::RestartReport;
@@ -426,13 +426,13 @@ impl JournalInfo {
     /// Whether so many nodes are excluded or empty that the current writer can never write again.
     pub fn has_lost_writer_quorum(&self) -> bool {
         let lost = self.count(SyncState::Excluded) + self.count(SyncState::NotFormatted);
-        lost > 0 && lost * 2 >= self.nodes.len()
+        lost > 0 && is_majority_lost(lost, self.nodes.len())
     }
 
     /// Whether so many nodes lack the journal that they cannot fetch it from the others.
     pub fn has_empty_majority(&self) -> bool {
         let empty = self.count(SyncState::NotFormatted);
-        empty > 0 && empty * 2 >= self.nodes.len()
+        empty > 0 && is_majority_lost(empty, self.nodes.len())
     }
 
     /// Returns the newest transactions that no node has, although the nodes have both earlier and

@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use hadoop_conf::journal_nodes::SharedJournal;
 use hadoop_conf::keys::{JOURNALNODE_HTTP_ADDRESS, JOURNALNODE_HTTPS_ADDRESS};
 use hadoop_conf::nameservices::is_https_only;
-use hadoop_conf::{Configuration, HostPort};
+use hadoop_conf::{Configuration, HostPort, is_majority_lost};
 use hadoop_ipc::client::{ClientError, Identity, Target};
 use hadoop_ipc::net::resolve;
 use hadoop_process::tools::time::now_ms;
@@ -267,7 +267,7 @@ async fn is_written_despite_refusals(
     };
     let witness = pollers.iter().zip(nodes).find(|(_, node)| node.is_available());
     let Some((poller, first)) =
-        witness.filter(|_| nodes.iter().filter(refuses).count() * 2 >= nodes.len())
+        witness.filter(|_| is_majority_lost(nodes.iter().filter(refuses).count(), nodes.len()))
     else {
         return false;
     };

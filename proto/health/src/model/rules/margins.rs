@@ -1,5 +1,7 @@
 //! Margins: the number of JournalNodes and ZooKeeper servers that can still fail.
 
+use hadoop_conf::is_majority_lost;
+
 use super::names::{holder, namenode};
 use crate::model::journal::quorum::JournalQuorum;
 use crate::model::namenode::NameNodeInfo;
@@ -120,7 +122,7 @@ pub(super) fn is_quorum_lost(zookeeper: &EnsembleInfo) -> bool {
     let roles = || zookeeper.servers.iter().map(|server| &server.role);
     let refusing = roles().filter(|it| **it == ZooKeeperRole::Unreachable(PollErrorKind::Refused));
     let has_evidence = roles().any(|role| *role == ZooKeeperRole::NotServing)
-        || count(refusing) * 2 >= count(roles());
+        || is_majority_lost(refusing.count(), zookeeper.servers.len());
     has_evidence && !roles().any(|role| matches!(role, ZooKeeperRole::Serving(_)))
 }
 

@@ -6,7 +6,7 @@ mod missing_journal;
 use std::time::Duration;
 
 use hadoop_conf::keys::{HA_ZKFC_PORT, HA_ZOOKEEPER_QUORUM};
-use hadoop_conf::majority;
+use hadoop_conf::{is_majority_lost, majority};
 use hadoop_process::tools::shell::quote;
 use hadoop_process::tools::time::{span, utc};
 
@@ -374,7 +374,7 @@ fn zookeeper(situation: &Situation<'_>) -> Vec<Step> {
     let names = distinct(servers.iter().map(|server| &server.address));
     let stopped = ZooKeeperRole::Unreachable(PollErrorKind::Refused);
     let unreachable = servers.iter().filter(|it| matches!(it.role, ZooKeeperRole::Unreachable(_)));
-    let is_majority_unreachable = unreachable.count() * 2 >= servers.len();
+    let is_majority_unreachable = is_majority_lost(unreachable.count(), servers.len());
     let broken = servers.iter().zip(&names).filter_map(|(server, name)| {
         let error = server.error.as_ref().filter(|_| server.role != ZooKeeperRole::Restricted)?;
         if server.role == ZooKeeperRole::NotServing && is_majority_unreachable {
