@@ -205,16 +205,16 @@ async fn count_adopted(ring: &[&NameserviceClient]) -> usize {
 }
 
 impl NameserviceClient {
-    /// Whether the nameservice belongs to this cluster, and has a regularly scraped `zkfc-rs` that
+    /// Whether the nameservice belongs to this cluster, and has a `zkfc-rs` that
     /// can export the metrics of every nameservice in the ring.
     async fn continues(&self, ring: &[&Self]) -> bool {
-        let replies = self.poller.controllers().map(ControllerPoller::scraped_nameservices);
+        let replies = self.poller.controllers().map(ControllerPoller::exportable_nameservices);
         // A wrong address can lead to the controller of another nameservice.
         let has_all = |names: &Vec<String>| {
             names.first() == Some(&self.settings.name)
                 && ring.iter().all(|one| names.contains(&one.settings.name))
         };
-        if !join_all(replies).await.iter().any(has_all) {
+        if !join_all(replies).await.iter().flatten().any(has_all) {
             return false;
         }
         if let Some(has_znode) = self.session.has_znode(&self.settings, self.timeout).await {

@@ -50,9 +50,9 @@ pub(super) struct PolledController {
 impl ControllerPoller {
     /// The request for the nameservices whose metrics a controller can export, beginning with its
     /// own. The controller calls no other server for the reply.
-    pub(crate) const EXPORTS_REQUEST: &str = "exports";
+    const EXPORTS_REQUEST: &str = "exports";
 
-    /// A second name for `EXPORTS_REQUEST`. Release 0.1.6 sends both names.
+    /// A second name for `EXPORTS_REQUEST`. Only the controllers of release 0.2.0 send it.
     const SCRAPED_EXPORTS_REQUEST: &str = "scraped-exports";
 
     /// Whether a request is for the list of nameservices.
@@ -76,19 +76,9 @@ impl ControllerPoller {
     /// Returns the nameservices whose metrics the controller is known to be able to export, or `None`
     /// unless the controller is `zkfc-rs` and responds.
     pub async fn exportable_nameservices(&self) -> Option<Vec<String>> {
-        self.list_nameservices(Self::EXPORTS_REQUEST).await
-    }
-
-    /// Returns the nameservices whose metrics may be left to the controller. The list is empty
-    /// unless the controller confirms that it is scraped regularly.
-    pub async fn scraped_nameservices(&self) -> Vec<String> {
-        self.list_nameservices(Self::SCRAPED_EXPORTS_REQUEST).await.unwrap_or_default()
-    }
-
-    async fn list_nameservices(&self, request: &str) -> Option<Vec<String>> {
         let client = self.client(Some(self.address.port).filter(|port| *port != 0)?);
         let timeout = self.reader.timeout();
-        let reply = self.call(&client, ControllerReport::METHOD, request, timeout);
+        let reply = self.call(&client, ControllerReport::METHOD, Self::EXPORTS_REQUEST, timeout);
         Some(serde_json::from_str(&reply.await.ok()??).unwrap_or_default())
     }
 
