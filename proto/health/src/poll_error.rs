@@ -42,7 +42,7 @@ pub(crate) fn of_call(error: &ClientError) -> PollError {
         // The first call that times out closes the connection, which fails the other calls on it.
         ClientError::Closed(closed) if closed.how == HowClosed::Here => PollErrorKind::Silent,
         ClientError::Closed(_) => PollErrorKind::Disconnected,
-        ClientError::Kerberos(_) => PollErrorKind::NotLoggedIn,
+        ClientError::Kerberos(_) => PollErrorKind::NoTicket,
         _ => PollErrorKind::Failed,
     };
     PollError::new(kind, reason(error))

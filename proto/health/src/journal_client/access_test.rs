@@ -22,10 +22,18 @@ const PAGE_LIMIT_BYTES: usize = 64 << 10;
 const OTHER_NAMESPACE: &str = "This node has namespaceId";
 
 /// The error for a web server that refuses the NameNodes on every host.
-pub(crate) const NEEDS_LOGIN: &str = "its web server refuses anonymous requests, and a NameNode \
+const NEEDS_LOGIN: &str = "its web server refuses anonymous requests, and a NameNode \
     logs in only with Kerberos; see hadoop.http.authentication.* in its site files";
 
+/// A step that has failed before the web server responded.
 type Failure = (AccessResult, String);
+
+/// The result of a test.
+struct Attempt {
+    address: HostPort,
+    /// The meaning of the web server's response. `NoDownload` means that it requires a login.
+    response: Result<AccessResult, Failure>,
+}
 
 /// Takes the steps with which a standby reads a segment, but requests a segment that cannot exist.
 /// `namespace` is the NameNode's `storageInfo` parameter, and `limit` applies to each step.
@@ -35,8 +43,31 @@ pub async fn test_access(
     namespace: Option<&str>,
     limit: Duration,
 ) -> JournalAccess {
+    attempt(node, http, namespace, limit).await.into()
+}
+
+/// Like [`test_access`], but returns only the failure that affects the NameNodes on every host: a
+/// web server that requires a login.
+pub(crate) async fn test_login(
+    node: &JournalNodeClient,
+    http: &HttpClient,
+    limit: Duration,
+) -> JournalAccess {
+    let mut attempt = attempt(node, http, None, limit).await;
+    if attempt.response != Ok(AccessResult::NoDownload) {
+        attempt.response = Err((AccessResult::Unknown, "not tested".to_owned()));
+    }
+    attempt.into()
+}
+
+async fn attempt(
+    node: &JournalNodeClient,
+    http: &HttpClient,
+    namespace: Option<&str>,
+    limit: Duration,
+) -> Attempt {
     let address = HostPort { host: node.target().host.clone(), port: node.target().port };
-    let attempt = async {
+    let steps = async {
         let url = download_url(node, &address, namespace).await?;
         connect(&url, limit).await?;
         let response = timeout(limit, request(http, &url)).await;
@@ -45,18 +76,23 @@ pub async fn test_access(
             (AccessResult::Unknown, format!("{}: {why}", url.origin().ascii_serialization()))
         })
     };
-    let (result, error) = match attempt.await {
-        Ok(AccessResult::OtherNamespace) => {
-            (AccessResult::OtherNamespace, format!("{address} refuses the namespace on this host"))
-        }
-        Ok(AccessResult::NoDownload) => {
-            (AccessResult::NoDownload, format!("{address}: {NEEDS_LOGIN}"))
-        }
-        Ok(result) => (result, String::new()),
-        Err(failure) => failure,
-    };
-    let error = without_error_codes(&error).into();
-    JournalAccess { address: address.to_string().into(), result, error }
+    let response = steps.await;
+    Attempt { address, response }
+}
+
+impl From<Attempt> for JournalAccess {
+    fn from(Attempt { address, response }: Attempt) -> Self {
+        let (result, error) = match response {
+            Ok(result @ AccessResult::OtherNamespace) => {
+                (result, format!("{address} refuses the namespace on this host"))
+            }
+            Ok(result @ AccessResult::NoDownload) => (result, format!("{address}: {NEEDS_LOGIN}")),
+            Ok(result) => (result, String::new()),
+            Err(failure) => failure,
+        };
+        let error = without_error_codes(&error).into();
+        Self { address: address.to_string().into(), result, error }
+    }
 }
 
 async fn download_url(

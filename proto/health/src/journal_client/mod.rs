@@ -4,7 +4,7 @@ mod access_test;
 mod beans;
 mod node_client;
 
-pub(crate) use access_test::NEEDS_LOGIN;
 pub use access_test::test_access;
+pub(crate) use access_test::test_login;
 pub use beans::JournalBeans;
 pub use node_client::{Caller, JournalNodeClient};

@@ -40,8 +40,10 @@ pub enum PollErrorKind {
     UnknownProtocol,
     /// The server does not allow this user to make the call.
     Denied,
-    /// The server requires Kerberos, and this process has no usable ticket.
+    /// The server requires Kerberos, and has rejected a call without it.
     NotLoggedIn,
+    /// This process has no usable Kerberos ticket, so it has not sent the call.
+    NoTicket,
     /// The value is not available to this kind of poller, or with this host's site files.
     Unavailable,
     /// The response contradicts another server, so this host may have asked the wrong server.
@@ -62,8 +64,8 @@ impl PollError {
     /// Whether the error is caused by a restriction on the poller rather than by a server fault.
     /// Restrictions are reported as skipped checks, and never raise an alarm.
     pub fn is_restriction(&self) -> bool {
-        use PollErrorKind::{Denied, NotLoggedIn, Unavailable};
-        matches!(self.kind, Denied | NotLoggedIn | Unavailable)
+        use PollErrorKind::{Denied, NoTicket, NotLoggedIn, Unavailable};
+        matches!(self.kind, Denied | NoTicket | NotLoggedIn | Unavailable)
     }
 
     /// Whether a server that works can cause the error, if that server or the KDC is overloaded.

@@ -24,10 +24,9 @@ impl DenialCache {
         let result = call.await;
         // Do not cache a missing Kerberos ticket: the call never reached the server, and the user
         // may run `kinit` at any time. Do cache a server's rejection of simple authentication.
-        let is_final = |error: &&PollError| match error.kind {
-            PollErrorKind::NotLoggedIn => error.message.starts_with("AccessControlException"),
-            kind => [PollErrorKind::Denied, PollErrorKind::UnknownProtocol].contains(&kind),
-        };
+        use PollErrorKind::{Denied, NotLoggedIn, UnknownProtocol};
+        let is_final =
+            |error: &&PollError| matches!(error.kind, Denied | NotLoggedIn | UnknownProtocol);
         let denial = result.as_ref().err().filter(is_final);
         *self.0.lock() = denial.map(|denial| (denial.clone(), Instant::now()));
         result
@@ -44,6 +43,7 @@ mod tests {
 
     #[test]
     fn only_a_denied_call_is_not_repeated() {
+        use PollErrorKind::{Denied, NoTicket, NotLoggedIn, Silent};
         let calls_of_three_polls = |kind| {
             let (cache, calls) = (DenialCache::default(), Cell::new(0));
             for _ in 0..3 {
@@ -55,9 +55,6 @@ mod tests {
             }
             calls.get()
         };
-        assert_eq!(
-            [PollErrorKind::Denied, PollErrorKind::Silent].map(calls_of_three_polls),
-            [1, 3]
-        );
+        assert_eq!([Denied, NotLoggedIn, NoTicket, Silent].map(calls_of_three_polls), [1, 1, 3, 3]);
     }
 }

@@ -16,10 +16,10 @@ use tokio::time::sleep;
 
 use super::journal_node::{Detail, JournalNodePoller};
 use super::{ClusterAccess, Reader};
-use crate::journal_client::{Caller, JournalNodeClient, NEEDS_LOGIN, test_access};
+use crate::journal_client::{Caller, JournalNodeClient, test_login};
 use crate::model::{
-    ExpectedTxids, JournalAccess, JournalInfo, JournalNodeInfo, LogEnd, PollError, PollErrorKind,
-    Sources, set_aside_foreign_nodes,
+    AccessResult, ExpectedTxids, JournalAccess, JournalInfo, JournalNodeInfo, LogEnd, PollError,
+    PollErrorKind, Sources, set_aside_foreign_nodes,
 };
 use crate::web::HttpClient;
 
@@ -144,19 +144,10 @@ impl JournalPoller {
     /// Tests a download from this host. Returns only the results that apply to every host.
     pub(super) async fn refused_downloads(&self) -> Vec<JournalAccess> {
         let pollers = self.pollers().await;
-        let tests =
-            pollers.iter().map(|it| test_access(&it.client, &self.http, None, self.timeout));
+        let tests = pollers.iter().map(|it| test_login(&it.client, &self.http, self.timeout));
         let results = join_all(tests).await;
-        let own = |access: JournalAccess| match access.error.ends_with(NEEDS_LOGIN) {
-            true => access,
-            false => JournalAccess {
-                address: access.address,
-                error: "not tested".into(),
-                ..Default::default()
-            },
-        };
-        let is_refused = results.iter().any(|access| access.error.ends_with(NEEDS_LOGIN));
-        results.into_iter().filter(|_| is_refused).map(own).collect()
+        let is_refused = results.iter().any(|access| access.result == AccessResult::NoDownload);
+        if is_refused { results } else { Vec::new() }
     }
 
     /// Polls only the nodes with these addresses, so that the other nodes cannot delay the result.

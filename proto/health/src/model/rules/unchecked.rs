@@ -77,7 +77,7 @@ fn restriction<T>(fact: &Polled<T>) -> Option<&PollError> {
 
 fn advice<'a>(error: &'a PollError, who_may: &'a str) -> &'a str {
     match error.kind {
-        PollErrorKind::NotLoggedIn => LOG_IN,
+        PollErrorKind::NotLoggedIn | PollErrorKind::NoTicket => LOG_IN,
         PollErrorKind::Denied => who_may,
         _ => &error.message,
     }
