@@ -14,6 +14,7 @@ use axum::http::header::{ACCESS_CONTROL_ALLOW_METHODS, ACCESS_CONTROL_ALLOW_ORIG
 use axum::http::{HeaderMap, Response, Uri};
 use axum::response::IntoResponse;
 use bean::to_json;
+use hadoop_health::journal_client::JournalBeans;
 use wildmatch::WildMatch;
 
 use super::page::{Query, page};
@@ -41,10 +42,15 @@ pub(super) async fn jmx(
 }
 
 /// Whether a request comes from this project's daemons or tools, which would mistake a node without
-/// `Standing` for Hadoop's JournalNode. Released versions cannot send a new parameter, so they are
-/// recognized by their query and by the absence of a user agent. With Kerberos, they append their
-/// user name to that query.
+/// `Standing` for Hadoop's JournalNode.
 fn is_from_cluster_poller(uri: &Uri, headers: &HeaderMap) -> bool {
+    headers.get_all("prefer").iter().any(|value| value == JournalBeans::TEXT_PREFERENCE)
+        || is_from_release_0_2(uri, headers)
+}
+
+/// Release 0.2.0 sends no `Prefer` header, so it is recognized by its query and by the absence of a
+/// user agent. With Kerberos, it appends its user name to that query.
+fn is_from_release_0_2(uri: &Uri, headers: &HeaderMap) -> bool {
     uri.query().and_then(|query| query.split("&user.name=").next())
         == Some("qry=Hadoop:service=JournalNode,name=Journal*")
         && !headers.contains_key(USER_AGENT)
@@ -233,6 +239,16 @@ mod tests {
             Bean::hadoop("Two", None).plain("A", 2_u64),
         ];
         to_json(&answer(&Query::parse(Some(query)), &beans)).replace(['\n', ' '], "")
+    }
+
+    #[test]
+    fn a_header_requests_the_text_attributes_for_any_query_and_user_agent() {
+        let is_poller = |preference: &str| {
+            let request = axum::http::Request::get("/jmx").header(USER_AGENT, "proxy");
+            let request = request.header("Prefer", preference).body(()).unwrap();
+            is_from_cluster_poller(request.uri(), request.headers())
+        };
+        assert_eq!(["text-attributes", "wait=5"].map(is_poller), [true, false]);
     }
 
     const ONE: &str = r#"{"name":"Hadoop:service=JournalNode,name=One","modelerType":"One""#;

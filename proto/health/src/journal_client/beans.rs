@@ -13,8 +13,12 @@ pub struct JournalBeans {
 }
 
 impl JournalBeans {
-    /// The URL path of the JMX query for the per-journal beans and `JournalNodeInfo`. A node that
-    /// hides its text attributes sends them only for this exact query without a `User-Agent`.
+    /// The value of the header `Prefer` (RFC 7240) that makes `journalnode` include its text
+    /// attributes in `/jmx`. Hadoop's JournalNode ignores the header.
+    pub const TEXT_PREFERENCE: &str = "text-attributes";
+
+    /// The URL path of the JMX query for the per-journal beans and `JournalNodeInfo`. Release 0.2.0
+    /// sends its text attributes only for this exact query, and only without a `User-Agent`.
     pub(super) const PATH: &str = "/jmx?qry=Hadoop:service=JournalNode,name=Journal*";
 
     /// Returns the beans of a journal; `None` if the page has none.

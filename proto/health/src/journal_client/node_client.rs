@@ -10,6 +10,7 @@ use hadoop_proto::qjournal::{
     GetStorageInfoRequestProto, IsFormattedRequestProto, IsFormattedResponseProto, JournalIdProto,
 };
 use hadoop_proto::{JsonProto, Message, Required};
+use hyper::header::{HeaderMap, HeaderName, HeaderValue};
 
 use super::JournalBeans;
 use crate::is_unknown_method;
@@ -233,7 +234,9 @@ impl JournalNodeClient {
     }
 
     pub(crate) async fn poll_beans(&self, http: &HttpClient, web: &str) -> Polled<JournalBeans> {
-        let page = http.page(&format!("{web}{}", JournalBeans::PATH)).await;
+        let preference = HeaderValue::from_static(JournalBeans::TEXT_PREFERENCE);
+        let headers = HeaderMap::from_iter([(HeaderName::from_static("prefer"), preference)]);
+        let page = http.page_with(&format!("{web}{}", JournalBeans::PATH), headers).await;
         let page = page.map_err(|error| of_page(&format!("{web}/jmx"), &error))?;
         JournalBeans::in_page(&page, &self.journal.identifier).ok_or_else(|| {
             let why = format!("{web}/jmx has no JMX bean for journal {}", self.journal.identifier);
@@ -307,13 +310,39 @@ fn explained(mut error: ClientError) -> ClientError {
 
 #[cfg(test)]
 mod tests {
+    use tokio::io::{AsyncBufReadExt, BufReader};
+
     use super::*;
+    use crate::web::Credentials;
+
+    fn client() -> JournalNodeClient {
+        let identity = (Caller::NameNode, Identity::Claimed(None));
+        JournalNodeClient::new(Target::new("jn1", 8485), "j", None, identity, Duration::ZERO)
+    }
+
+    #[tokio::test]
+    async fn the_request_for_beans_suits_this_release_and_the_latest() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let read_request = async {
+            let mut lines = BufReader::new(listener.accept().await.unwrap().0).lines();
+            let mut request = Vec::new();
+            while let Some(line) = lines.next_line().await.unwrap().filter(|it| !it.is_empty()) {
+                request.push(line);
+            }
+            request
+        };
+        let http = HttpClient::new(Duration::from_secs(60), &Credentials::default());
+        let client = client();
+        let web = format!("http://{address}");
+        let (request, _) = tokio::join!(read_request, client.beans(&http, &web));
+        let query = "GET /jmx?qry=Hadoop:service=JournalNode,name=Journal* HTTP/1.1";
+        assert_eq!(request, [query, "prefer: text-attributes", &format!("host: {address}")]);
+    }
 
     #[test]
     fn a_web_server_is_reached_at_the_configured_host() {
-        let identity = (Caller::NameNode, Identity::Claimed(None));
-        let client =
-            JournalNodeClient::new(Target::new("jn1", 8485), "j", None, identity, Duration::ZERO);
+        let client = client();
         for (from_url, expected) in [
             (Some("http://0.0.0.0:8480"), "http://jn1:8480"),
             (Some("https://0.0.0.0:8481"), "https://jn1:8481"),

@@ -101,7 +101,8 @@ impl HttpClient {
         self.page_with(url, HeaderMap::from_iter([(ACCEPT, json)])).await
     }
 
-    async fn page_with(&self, url: &str, headers: HeaderMap) -> io::Result<Bytes> {
+    /// Like [`Self::page`], with additional request headers.
+    pub(crate) async fn page_with(&self, url: &str, headers: HeaderMap) -> io::Result<Bytes> {
         if url.starts_with("https:") {
             // Load the local keystores first, so that loading does not count against the request
             // timeout.
