@@ -1,7 +1,8 @@
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 
 use hadoop_ipc::call::class_name;
 use hadoop_ipc::client::{ClientError, HowClosed, RemoteException, SaslTimedOut, Target};
+use hadoop_ipc::net::ConnectFailure;
 use hadoop_process::logging::without_error_codes;
 use thiserror::Error;
 
@@ -68,11 +69,10 @@ impl Fault {
         let (kind, message) = match error {
             ClientError::Remote(remote) => (of_class(&remote.exception.class), first_line(&remote)),
             ClientError::Connect { source, .. } => {
-                let text = source.to_string();
                 // The kernel of a hung server accepts connections, so only SASL times out.
                 let is_hung = source.get_ref().is_some_and(|cause| cause.is::<SaslTimedOut>());
                 let kind = if is_hung { FaultKind::TimedOut } else { of_connect(source.kind()) };
-                (kind, format!("cannot connect: {}", connect_cause(kind, &text)))
+                (kind, format!("cannot connect: {}", connect_cause(&source)))
             }
             ClientError::Authentication(_) | ClientError::Kerberos(_) => {
                 (FaultKind::AccessDenied, error.to_string())
@@ -133,13 +133,13 @@ fn of_connect(kind: ErrorKind) -> FaultKind {
     }
 }
 
-/// Returns the cause of a connection failure, without the advice that follows the semicolon in the
-/// error message. Advice to start the server is misleading during a failover, where the old
-/// NameNode is expected to be down. The advice for a DNS failure is kept.
-fn connect_cause(kind: FaultKind, error: &str) -> String {
-    match error.split_once("; ") {
-        Some((cause, _)) if kind != FaultKind::Unresolved => without_error_codes(cause),
-        _ => without_error_codes(error),
+/// Returns the cause of a connection failure, without its remedy. Advice to start the server is
+/// misleading during a failover, where the old NameNode is expected to be down. The advice for a
+/// DNS failure is kept.
+fn connect_cause(error: &io::Error) -> String {
+    match error.get_ref().and_then(|inner| inner.downcast_ref()) {
+        Some(ConnectFailure { cause, .. }) => without_error_codes(cause),
+        None => without_error_codes(&error.to_string()),
     }
 }
 
@@ -153,7 +153,6 @@ fn first_line(remote: &RemoteException) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::io;
     use std::sync::Arc;
     use std::time::Duration;
 
@@ -195,9 +194,9 @@ mod tests {
 
     #[test]
     fn a_refused_connect_is_reported_without_error_codes_or_advice() {
-        let text = "nn1 at ::1: refused (os error 111), at 10.0.0.1: refused (os error 111); \
-                    start the server";
-        let source = Arc::new(io::Error::new(ErrorKind::ConnectionRefused, text));
+        let cause = "nn1 at ::1: refused (os error 111), at 10.0.0.1: refused (os error 111)";
+        let failure = ConnectFailure { cause: cause.to_owned(), remedy: "start the server" };
+        let source = Arc::new(io::Error::new(ErrorKind::ConnectionRefused, failure));
         let refused = fault(ClientError::Connect { target: Target::new("nn1", 8020), source });
         assert_eq!(refused.message, "cannot connect: nn1 at ::1: refused, at 10.0.0.1: refused");
     }

@@ -95,8 +95,18 @@ impl Destination {
         let causes =
             failures.iter().map(|(address, error)| format!("at {}: {error}", address.ip()));
         let causes = causes.collect::<Vec<_>>().join(", ");
-        io::Error::new(kind, format!("{} {causes}; {remedy}", self.host))
+        io::Error::new(kind, ConnectFailure { cause: format!("{} {causes}", self.host), remedy })
     }
+}
+
+/// The inner error of a failed connection to a host name.
+#[derive(Debug, thiserror::Error)]
+#[error("{cause}; {remedy}")]
+pub struct ConnectFailure {
+    /// The host, and the error of each of its addresses.
+    pub cause: String,
+    /// The advice for the operator.
+    pub remedy: &'static str,
 }
 
 /// Connects to `peer`, using a source address from `own` if one of them can reach the peer.

@@ -25,7 +25,7 @@ mod system;
 
 use std::{io, net::SocketAddr, time::Duration};
 
-pub use destination::Destination;
+pub use destination::{ConnectFailure, Destination};
 #[cfg(feature = "simulation")]
 pub use network::{Connection, Listener, Network, Reader, Writer, install_network};
 pub use race::Race;
