@@ -5,24 +5,19 @@ use futures_util::future::try_join_all;
 use futures_util::stream::FuturesUnordered;
 use hadoop_conf::journal_nodes::SharedJournal;
 use hadoop_conf::{HostPort, QuorumJournalUri, majority};
+use hadoop_health::journal_client::{JournalNodeClient, Q_JOURNAL_PROTOCOL};
 use hadoop_health::model::TEST_DISK_METHOD;
-use hadoop_health::overview::JournalReport;
+use hadoop_health::refusal::{is_not_formatted, is_stale_epoch};
+use hadoop_ipc::client::ClientError;
 use hadoop_ipc::net::resolve;
 use hadoop_proto::hdfs::NamespaceInfoProto;
-use hadoop_proto::qjournal::{
-    GetEditLogManifestRequestProto, GetEditLogManifestResponseProto, GetJournalStateRequestProto,
-    GetJournalStateResponseProto, JournalIdProto, NewEpochRequestProto, NewEpochResponseProto,
-};
-use hadoop_proto::{JsonProto, Required};
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
 use super::node_report::{HadoopNodes, NodeReport};
 use super::node_status::{NodeStatus, judge_quorum};
 use crate::election::JournalNodeCount;
-use crate::namenode::{BoundedClient, CallOptions, Fault, FaultKind, rpc_target};
+use crate::namenode::{CallOptions, Fault, FaultKind, rpc_target};
 use crate::settings::{Host, SystemHost};
-
-const PROTOCOL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtocol";
 
 /// The timeout of each call.
 /// If the epoch cannot be raised in time, the attempt does not use the lease. The
@@ -36,22 +31,22 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// test is needed, and a test on a slow disk would delay the new active NameNode's first call.
 const TEST_WRITE_DELAY: Duration = Duration::from_millis(50);
 
-/// The exception with which Hadoop's JournalNode reports that it lacks the journal.
-const NOT_FORMATTED_ERROR: &str = "JournalNotFormattedException";
-
-/// The substring of an error message that indicates that the JournalNode has already promised the
-/// requested epoch or a higher one (`Journal.newEpoch`).
-const STALE_EPOCH_ERROR: &str = "<= last promise";
-
 /// The maximum number of attempts to obtain a higher epoch when racing with another writer.
 const MAX_EPOCH_ATTEMPTS: usize = 3;
+
+/// A call that has failed on so many JournalNodes that no majority has responded.
+struct NoMajority {
+    message: String,
+    /// Whether a node has refused the call because it has promised the same or a higher epoch.
+    is_epoch_stale: bool,
+}
 
 /// The JournalNodes of a shared journal, used to fence the journal's writer.
 pub(crate) struct JournalQuorum {
     uri: SharedJournal,
     options: CallOptions,
-    clients: Vec<BoundedClient>,
-    journal: JournalIdProto,
+    clients: Vec<JournalNodeClient>,
+    journal_id: String,
     nameservice: String,
 }
 
@@ -61,9 +56,9 @@ impl JournalQuorum {
     pub(crate) fn new(uri: &SharedJournal, nameservice: &str, options: &CallOptions) -> Self {
         Self {
             uri: uri.clone(),
-            options: options.clone().without_retries().for_journalnodes(),
+            options: options.clone().for_journalnodes(),
             clients: Vec::new(),
-            journal: JournalIdProto { identifier: uri.written.journal_id.clone() },
+            journal_id: uri.written.journal_id.clone(),
             nameservice: nameservice.to_owned(),
         }
     }
@@ -71,9 +66,9 @@ impl JournalQuorum {
     /// Returns a quorum with clients for the same journal on other JournalNodes.
     pub(crate) async fn relocated(&self, uri: SharedJournal) -> Option<Self> {
         let options = self.options.clone();
-        let journal = self.journal.clone();
+        let journal_id = self.journal_id.clone();
         let nameservice = self.nameservice.clone();
-        Self { uri, options, clients: Vec::new(), journal, nameservice }.moved().await.ok()?
+        Self { uri, options, clients: Vec::new(), journal_id, nameservice }.moved().await.ok()?
     }
 
     /// Resolves the JournalNodes again, and returns a quorum with clients for the current nodes.
@@ -81,15 +76,20 @@ impl JournalQuorum {
     pub(crate) async fn moved(&self) -> Result<Option<Self>, String> {
         let uri = self.uri.resolve_apart().await.map_err(|why| why.to_string())?;
         let targets: Vec<_> = uri.journal_nodes.iter().map(rpc_target).collect();
-        if self.clients.iter().map(BoundedClient::target).eq(&targets) {
+        if self.clients.iter().map(JournalNodeClient::target).eq(&targets) {
             return Ok(None);
         }
-        let client = |target| BoundedClient::new(PROTOCOL, target, &self.options);
+        let client = |target| {
+            let nameservice = Some(self.nameservice.clone());
+            let options = self.options.client(Q_JOURNAL_PROTOCOL);
+            JournalNodeClient::with_options(target, &self.journal_id, nameservice, options)
+                .within(CALL_TIMEOUT)
+        };
         Ok(Some(Self {
             clients: targets.into_iter().map(client).collect(),
             uri: self.uri.clone(),
             options: self.options.clone(),
-            journal: self.journal.clone(),
+            journal_id: self.journal_id.clone(),
             nameservice: self.nameservice.clone(),
         }))
     }
@@ -161,7 +161,7 @@ impl JournalQuorum {
             let configured = self.uri().journal_nodes.len();
             return JournalNodeCount { configured, ..JournalNodeCount::default() };
         };
-        let addresses_if_available = async |node: &BoundedClient| {
+        let addresses_if_available = async |node: &JournalNodeClient| {
             let target = node.target();
             match tokio::join!(this.can_write(node, limit), resolve(&target.host, target.port)) {
                 (Ok(false), _) => None,
@@ -188,7 +188,7 @@ impl JournalQuorum {
     }
 
     /// Whether the node shows in time that it can write the journal.
-    async fn can_write(&self, node: &BoundedClient, limit: Duration) -> Result<bool, Fault> {
+    async fn can_write(&self, node: &JournalNodeClient, limit: Duration) -> Result<bool, Fault> {
         match self.status(node, limit, &HadoopNodes::default()).await? {
             NodeStatus::Untested => self.test_write(node, limit).await.map(|()| true),
             status => Ok(status == NodeStatus::Writable),
@@ -199,12 +199,13 @@ impl JournalQuorum {
     /// no obstacle, so it also needs a test write.
     async fn status(
         &self,
-        node: &BoundedClient,
+        node: &JournalNodeClient,
         limit: Duration,
         hadoop_nodes: &HadoopNodes,
     ) -> Result<NodeStatus, Fault> {
-        let report = self.report(node, limit, hadoop_nodes).await?;
         let target = node.target();
+        let report = self.report(&node.within(limit), hadoop_nodes).await;
+        let report = report.map_err(|error| Fault::new(target, error))?;
         Ok(match report.obstacle {
             Some(why) => NodeStatus::Missing(format!("{target}: {why}")),
             None if report.lacks_journal => {
@@ -216,18 +217,17 @@ impl JournalQuorum {
     }
 
     /// Makes the node write and sync. A node of a release without that test passes.
-    async fn test_write(&self, node: &BoundedClient, limit: Duration) -> Result<(), Fault> {
-        match self.probe::<JsonProto>(node, limit, TEST_DISK_METHOD).await {
-            Err(fault) if !is_unknown_method(&fault) => Err(fault),
-            _ => Ok(()),
-        }
+    async fn test_write(&self, node: &JournalNodeClient, limit: Duration) -> Result<(), Fault> {
+        let node = node.within(limit);
+        let result = self.probe(&node, || node.call_extension(TEST_DISK_METHOD)).await;
+        result.map(drop).map_err(|error| Fault::new(node.target(), error))
     }
 
     /// Repeats the test write until `timeout` has passed. A node rejects the test while an earlier
     /// disk operation is running, whereas a NameNode's call would wait for that operation.
     async fn await_write(
         &self,
-        node: &BoundedClient,
+        node: &JournalNodeClient,
         timeout: Duration,
     ) -> Result<NodeStatus, Fault> {
         let deadline = Instant::now() + timeout;
@@ -255,43 +255,38 @@ impl JournalQuorum {
     /// and has the journal.
     async fn report(
         &self,
-        node: &BoundedClient,
-        limit: Duration,
+        node: &JournalNodeClient,
         hadoop_nodes: &HadoopNodes,
-    ) -> Result<NodeReport, Fault> {
+    ) -> Result<NodeReport, ClientError> {
         if !hadoop_nodes.contains(node.target()) {
-            match self.probe(node, limit, JournalReport::METHOD).await {
-                Ok(JsonProto { json }) => return Ok(NodeReport::parse(&json)),
-                Err(fault) if is_unknown_method(&fault) => hadoop_nodes.insert(node.target()),
-                Err(fault) => return Err(fault),
+            match self.probe(node, || node.report()).await? {
+                Some(report) => return Ok(report.into()),
+                None => hadoop_nodes.insert(node.target()),
             }
         }
-        let state = self.probe::<GetJournalStateResponseProto>(node, limit, "getJournalState");
-        let lacks_journal = match state.await {
+        let lacks_journal = match self.probe(node, || node.state()).await {
             Ok(_) => false,
-            Err(fault) if fault.message.contains(NOT_FORMATTED_ERROR) => true,
-            Err(fault) => return Err(fault),
+            Err(error) if is_not_formatted(&error) => true,
+            Err(error) => return Err(error),
         };
         Ok(NodeReport { obstacle: None, lacks_journal, is_from_hadoop: true })
     }
 
-    async fn probe<Resp: Required>(
+    async fn probe<T, F: Future<Output = Result<T, ClientError>>>(
         &self,
-        node: &BoundedClient,
-        limit: Duration,
-        method: &str,
-    ) -> Result<Resp, Fault> {
-        let request = self.state_request();
+        node: &JournalNodeClient,
+        call: impl Fn() -> F,
+    ) -> Result<T, ClientError> {
         let call_once = async || {
             // Connecting has its own short timeout, so that a healed partition is noticed soon.
             // A late ticket counts as denied access, so a slow KDC does not block a failover.
-            node.connect_with_sasl_timeouts(limit, self.options.connect_timeout).await?;
-            node.call(limit, method, &request).await
+            node.connect(self.options.connect_timeout).await?;
+            call().await
         };
         // A node that closes the connection may have denied access or crashed. A second call shows
         // which.
         match call_once().await {
-            Err(Fault { kind: FaultKind::Broken(_), .. }) => call_once().await,
+            Err(ClientError::Closed(_)) => call_once().await,
             result => result,
         }
     }
@@ -300,25 +295,18 @@ impl JournalQuorum {
     /// transaction or fails decides, so a silent node causes no delay for a healthy standby.
     pub(crate) async fn ends_before(self, txid: u64) -> bool {
         let Ok(Some(this)) = self.moved().await else { return false };
-        let confirm = async |node| this.node_ends_before(node, txid).await.then_some(()).ok_or(());
+        let confirm = async |node| Self::node_ends_before(node, txid).await.then_some(()).ok_or(());
         try_join_all(this.clients.iter().map(confirm)).await.is_ok()
     }
 
     /// A node without edits confirms nothing, because a new journal continues from any fsimage.
-    async fn node_ends_before(&self, node: &BoundedClient, txid: u64) -> bool {
+    async fn node_ends_before(node: &JournalNodeClient, txid: u64) -> bool {
         let mut end = 0;
         // The cheapest list comes first. Hadoop's JournalNode reads its in-progress segment in order
         // to list it. Only the last list shows where the log ends.
-        for (since_tx_id, in_progress_ok) in [(txid, false), (txid, true), (0, true)] {
-            let request = GetEditLogManifestRequestProto {
-                jid: self.journal.clone(),
-                since_tx_id,
-                in_progress_ok: Some(in_progress_ok),
-                name_service_id: Some(self.nameservice.clone()),
-            };
-            let listed = node.call(CALL_TIMEOUT, "getEditLogManifest", &request).await;
-            let Ok(GetEditLogManifestResponseProto { manifest, .. }) = listed else { return false };
-            let logs = manifest.logs.iter();
+        for (since, in_progress_ok) in [(txid, false), (txid, true), (0, true)] {
+            let Ok(listed) = node.manifest(since, in_progress_ok).await else { return false };
+            let logs = listed.manifest.logs.iter();
             let ends = logs.map(|log| log.end_tx_id.max(log.start_tx_id.saturating_sub(1)));
             end = ends.max().unwrap_or(0);
             if end >= txid {
@@ -335,10 +323,9 @@ impl JournalQuorum {
         limit: Duration,
         on_response: impl Fn(&Vec<Option<u64>>),
     ) -> Vec<Option<u64>> {
-        let request = self.state_request();
-        let ask = async |(index, node): (usize, &BoundedClient)| {
-            let state = node.call(limit, "getJournalState", &request).await;
-            (index, state.ok().map(|state: GetJournalStateResponseProto| state.last_promised_epoch))
+        let ask = async |(index, node): (usize, &JournalNodeClient)| {
+            let state = node.within(limit).state().await;
+            (index, state.ok().map(|state| state.last_promised_epoch))
         };
         let mut calls: FuturesUnordered<_> = self.clients.iter().enumerate().map(ask).collect();
         let mut epochs = vec![None; self.clients.len()];
@@ -364,68 +351,59 @@ impl JournalQuorum {
             let before = this.highest_promise().await?;
             let epoch = before.checked_add(1).ok_or("the epoch has reached its maximum value")?;
             check_lease().await?;
-            match this.new_epoch(namespace, epoch).await {
-                Ok(()) => return Ok(epoch),
-                Err(why) if why.contains(STALE_EPOCH_ERROR) => failure = why,
-                Err(why) => return Err(why),
+            let new_epoch =
+                |node| JournalNodeClient::new_epoch(node, namespace, epoch.unsigned_abs());
+            match this.majority("newEpoch", new_epoch).await {
+                Ok(_) => return Ok(epoch),
+                Err(NoMajority { message, is_epoch_stale: true }) => failure = message,
+                Err(NoMajority { message, .. }) => return Err(message),
             }
         }
         Err(failure)
     }
 
     async fn highest_promise(&self) -> Result<i64, String> {
-        let request = self.state_request();
-        let states: Vec<GetJournalStateResponseProto> =
-            self.majority("getJournalState", &request).await?;
+        let states = self.majority("getJournalState", JournalNodeClient::state).await;
+        let states = states.map_err(|failure| failure.message)?;
         let highest = states.iter().map(|state| state.last_promised_epoch).max();
         i64::try_from(highest.unwrap_or(0))
             .map_err(|_| "the epoch has reached its maximum value".to_owned())
     }
 
-    fn state_request(&self) -> GetJournalStateRequestProto {
-        GetJournalStateRequestProto {
-            jid: self.journal.clone(),
-            name_service_id: Some(self.nameservice.clone()),
-        }
-    }
-
-    async fn new_epoch(&self, namespace: &NamespaceInfoProto, epoch: i64) -> Result<(), String> {
-        let request = NewEpochRequestProto {
-            jid: self.journal.clone(),
-            ns_info: namespace.clone(),
-            epoch: epoch.unsigned_abs(),
-            name_service_id: Some(self.nameservice.clone()),
-        };
-        self.majority::<_, NewEpochResponseProto>("newEpoch", &request).await.map(drop)
-    }
-
     /// Returns the responses of a majority as soon as they have arrived.
-    async fn majority<Req: hadoop_proto::Message, Resp: Required>(
-        &self,
+    async fn majority<'a, T, F: Future<Output = Result<T, ClientError>>>(
+        &'a self,
         method: &str,
-        request: &Req,
-    ) -> Result<Vec<Resp>, String> {
+        call: impl Fn(&'a JournalNodeClient) -> F,
+    ) -> Result<Vec<T>, NoMajority> {
         let needed = majority(self.clients.len());
-        let calls = self.clients.iter().map(|node| node.call(CALL_TIMEOUT, method, request));
-        let mut calls: FuturesUnordered<_> = calls.collect();
+        let mut calls = FuturesUnordered::new();
+        for node in &self.clients {
+            let response = call(node);
+            calls.push(async move { (node.target(), response.await) });
+        }
         let mut answers = Vec::new();
-        let mut faults = Vec::<Fault>::new();
-        while let Some(answer) = calls.next().await {
+        let mut faults = Vec::new();
+        let mut is_epoch_stale = false;
+        while let Some((target, answer)) = calls.next().await {
             match answer {
                 Ok(answer) => answers.push(answer),
-                Err(fault) => faults.push(fault),
+                Err(error) => {
+                    is_epoch_stale |= is_stale_epoch(&error);
+                    faults.push(Fault::new(target, error).to_string());
+                }
             }
             if answers.len() == needed {
                 return Ok(answers);
             }
         }
-        let faults: Vec<_> = faults.iter().map(Fault::to_string).collect();
-        Err(format!(
+        let message = format!(
             "{method} succeeded on {} of {} JournalNodes, but a quorum requires {needed}: {}",
             answers.len(),
             self.clients.len(),
             faults.join("; ")
-        ))
+        );
+        Err(NoMajority { message, is_epoch_stale })
     }
 }
 
@@ -441,10 +419,6 @@ pub(crate) fn journal_of_lease(
     let journal_nodes: Vec<_> = nodes.iter().map(parse).collect::<Option<_>>()?;
     let written = QuorumJournalUri { journal_nodes, ..configured.clone() };
     (!nodes.is_empty()).then_some(SharedJournal { written, has_group_names: false })
-}
-
-fn is_unknown_method(fault: &Fault) -> bool {
-    fault.kind == FaultKind::Remote && fault.message.contains("RpcNoSuchMethodException")
 }
 
 fn is_unreachable(fault: &Fault) -> bool {

@@ -21,10 +21,9 @@ pub(super) struct NodeReport {
     pub(super) is_from_hadoop: bool,
 }
 
-impl NodeReport {
-    /// Parses the report of a `journalnode`. A report that cannot be parsed shows no obstacle.
-    pub(super) fn parse(json: &str) -> Self {
-        let report: JournalReport = serde_json::from_str(json).unwrap_or_default();
+impl From<JournalReport> for NodeReport {
+    /// A report that could not be parsed is empty, so it shows no obstacle.
+    fn from(report: JournalReport) -> Self {
         let node = report.node;
         let phase = report.restart.unwrap_or_default().shutdown;
         let obstacle = if phase != ShutdownPhase::Serving {

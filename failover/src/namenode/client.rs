@@ -76,7 +76,7 @@ impl BoundedClient {
 
     /// Like [`connect`](Self::connect), with separate timeouts for each SASL `response` and for the
     /// Kerberos `ticket`. A late ticket causes [`AccessDenied`](super::FaultKind::AccessDenied).
-    pub(crate) async fn connect_with_sasl_timeouts(
+    pub(super) async fn connect_with_sasl_timeouts(
         &self,
         response: Duration,
         ticket: Duration,
@@ -174,7 +174,7 @@ impl CallOptions {
         look_up(&rpc_target(address), &self.identity).await?.connect(limit).await
     }
 
-    pub(super) fn client(&self, protocol: &str) -> ClientOptions {
+    pub(crate) fn client(&self, protocol: &str) -> ClientOptions {
         ClientOptions {
             connect_timeout: self.connect_timeout,
             max_idle: self.max_idle,

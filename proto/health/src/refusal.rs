@@ -1,5 +1,5 @@
-//! Tells a NameNode that is not active from a NameNode that is busy. Hadoop uses the same two
-//! exception classes for both, so only the message shows the difference.
+//! Recognizes the exceptions with which Hadoop's servers refuse a call. A NameNode that is not active
+//! and a NameNode that is busy use the same two classes, so only the message shows the difference.
 
 use std::time::Duration;
 
@@ -30,6 +30,19 @@ pub fn is_not_active(error: &ClientError) -> bool {
         RETRIABLE => remote.exception.message.contains("still not started"),
         _ => false,
     }
+}
+
+/// Whether a JournalNode has refused a call because it lacks the journal.
+pub fn is_not_formatted(error: &ClientError) -> bool {
+    let ClientError::Remote(remote) = error else { return false };
+    remote.exception.simple_name() == "JournalNotFormattedException"
+}
+
+/// Whether a JournalNode has already promised the requested epoch or a higher one. Hadoop throws a
+/// plain `IOException` (`Journal.newEpoch`).
+pub fn is_stale_epoch(error: &ClientError) -> bool {
+    let ClientError::Remote(remote) = error else { return false };
+    remote.exception.message.contains("<= last promise")
 }
 
 /// Makes a call, and repeats it for half a second while the server is busy.

@@ -5,13 +5,16 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, join_all};
 use hadoop_health::model::{RestartReport, ShutdownPhase};
-use hadoop_health::overview::JournalNodeState;
+use hadoop_health::overview::{JournalNodeState, JournalReport};
 use hadoop_ipc::server::{
     Authorize, Call, CallError, Protocol, ProtocolDescriptor, RpcException, Server, ServerOptions,
     decode_request,
 };
-use hadoop_proto::Message;
 use hadoop_proto::hdfs::RemoteEditLogProto;
+use hadoop_proto::qjournal::{
+    GetEditLogManifestRequestProto, GetEditLogManifestResponseProto, GetJournalStateResponseProto,
+};
+use hadoop_proto::{JsonProto, Message};
 use parking_lot::Mutex;
 
 use super::*;
@@ -77,6 +80,8 @@ enum Condition {
     HadoopNotFormatted,
     Stopping,
     Silent,
+    /// Another writer obtains an epoch just before the first request for a promise.
+    Contested,
 }
 
 struct FakeNode {
@@ -88,8 +93,12 @@ struct FakeNode {
 
 const NOT_FORMATTED: &str = "org.apache.hadoop.hdfs.qjournal.protocol.JournalNotFormattedException";
 
-static DESCRIPTOR: ProtocolDescriptor =
-    ProtocolDescriptor { name: PROTOCOL, version: 1, pb_class: PROTOCOL, method_hashes: &[] };
+static DESCRIPTOR: ProtocolDescriptor = ProtocolDescriptor {
+    name: Q_JOURNAL_PROTOCOL,
+    version: 1,
+    pb_class: Q_JOURNAL_PROTOCOL,
+    method_hashes: &[],
+};
 
 impl FakeNode {
     fn new(condition: Condition, last_txid: u64) -> Arc<Self> {
@@ -132,15 +141,20 @@ impl Protocol for FakeNode {
 
     fn call(self: Arc<Self>, call: Call) -> BoxFuture<'static, Result<Bytes, CallError>> {
         self.methods.lock().push(call.method.clone());
-        let tests = self.methods.lock().iter().filter(|it| *it == TEST_DISK_METHOD).count();
+        let is_first = self.methods.lock().iter().filter(|it| **it == call.method).count() == 1;
         let throw = |class| Err(RpcException::new(class, "the call has failed").into());
         Box::pin(async move {
             let response = match (self.condition, call.method.as_str()) {
                 (Condition::Silent, _) | (Condition::HungDisk, TEST_DISK_METHOD) => pending().await,
                 (Condition::BlockedDisk, TEST_DISK_METHOD) => return throw("java.io.IOException"),
-                (Condition::BusyDisk, TEST_DISK_METHOD) if tests == 1 => {
+                (Condition::BusyDisk, TEST_DISK_METHOD) if is_first => {
                     return throw("java.io.IOException");
                 }
+                (Condition::Contested, "newEpoch") if is_first => {
+                    let message = "Proposed epoch 1 <= last promise 1";
+                    return Err(RpcException::new("java.io.IOException", message).into());
+                }
+                (Condition::OutOfService, "newEpoch") => return throw("java.io.IOException"),
                 (Condition::HadoopNotFormatted, "getJournalState") => return throw(NOT_FORMATTED),
                 (_, "getJournalState") => GetJournalStateResponseProto::default().encode_to_vec(),
                 (_, "getEditLogManifest") => self.manifest(call.request).encode_to_vec(),
@@ -259,4 +273,17 @@ async fn a_silent_node_does_not_delay_the_check_of_a_healthy_standby() {
     let nodes = [Condition::Silent, Condition::Healthy].map(|one| FakeNode::new(one, 10));
     let check = client(&serve(&nodes).await).ends_before(10);
     assert_eq!(tokio::time::timeout(CALL_TIMEOUT / 2, check).await, Ok(false));
+}
+
+#[tokio::test]
+async fn a_promise_is_requested_again_only_after_a_race_for_the_epoch() {
+    for (condition, expected) in
+        [(Condition::Contested, (true, 2)), (Condition::OutOfService, (false, 1))]
+    {
+        let node = FakeNode::new(condition, 0);
+        let quorum = client(&serve(&[Arc::clone(&node)]).await);
+        let result = quorum.promise(&NamespaceInfoProto::default(), || async { Ok(()) }).await;
+        let requests = node.methods.lock().iter().filter(|it| *it == "newEpoch").count();
+        assert_eq!((result.is_ok(), requests), expected, "{result:?}");
+    }
 }

@@ -1,5 +1,6 @@
 //! The URL from which a JournalNode serves a segment.
 
+use hadoop_conf::HostPort;
 use journalnode_log::types::{StorageInfo, TxId};
 use url::Url;
 
@@ -13,24 +14,10 @@ pub fn peer_segment_url(
     first: TxId,
     namespace: &StorageInfo,
 ) -> Option<String> {
-    let base = base(host, Some(&Url::parse(from_url).ok()?), 0);
+    let announced = Url::parse(from_url).ok()?;
+    let port = announced.port_or_known_default().unwrap_or(0);
+    let base = format!("{}://{}", announced.scheme(), HostPort { host: host.to_owned(), port });
     Some(segment_url(&base, journal, Some(namespace), first, false))
-}
-
-/// Returns the base URL at which a node serves segments (`IPCLoggerChannel.getHttpServerURI`). The
-/// URL has the scheme and port that the node reports, but the configured host, because a node that
-/// listens on all addresses reports `0.0.0.0`.
-pub(crate) fn http_base(host: &str, from_url: Option<&str>, http_port: u32) -> String {
-    base(host, from_url.and_then(|url| Url::parse(url).ok()).as_ref(), http_port)
-}
-
-fn base(host: &str, announced: Option<&Url>, http_port: u32) -> String {
-    let scheme = announced.map_or("http", Url::scheme);
-    let port = announced.and_then(Url::port_or_known_default).map_or(http_port, u32::from);
-    match host.contains(':') {
-        true => format!("{scheme}://[{host}]:{port}"),
-        false => format!("{scheme}://{host}:{port}"),
-    }
 }
 
 /// Returns the URL of the segment that starts at `first` (`GetJournalEditServlet.buildPath`). If
@@ -78,14 +65,6 @@ mod tests {
         let v6 = url("https://[::]:8481", "2001:db8::1").unwrap();
         assert!(v6.starts_with("https://[2001:db8::1]:8481/getJournal?"), "{v6}");
         assert_eq!(url("no address", "jn2"), None);
-    }
-
-    #[test]
-    fn base_url_uses_the_configured_host_and_the_reported_port() {
-        assert_eq!(http_base("jn1", Some("http://0.0.0.0:8480"), 1), "http://jn1:8480");
-        assert_eq!(http_base("jn1", Some("https://x:8481"), 1), "https://jn1:8481");
-        assert_eq!(http_base("jn1", None, 8480), "http://jn1:8480");
-        assert_eq!(http_base("::1", Some("nonsense"), 8480), "http://[::1]:8480");
     }
 
     #[test]

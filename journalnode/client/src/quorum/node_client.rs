@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use hadoop_ipc::client::{Client, ClientError, Target};
-use hadoop_proto::qjournal::*;
+use hadoop_health::journal_client::JournalNodeClient;
+use hadoop_ipc::client::{ClientError, Target};
+use hadoop_proto::qjournal::GetJournaledEditsResponseProto;
 use hadoop_proto::{Message, Required};
 use journalnode_log::engine::ManifestEntry;
 use journalnode_log::types::{JournalId, StorageInfo, TxId};
@@ -15,12 +16,11 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::QuorumOptions;
 use super::engine::{NodeFailure, NodeIndex, Operation, QuorumError, QuorumLost, Tally, Verdict};
-use crate::fetch::segment_url::http_base;
 
 /// A client for the journal on one node of the quorum.
 pub(super) struct NodeClient {
     name: String,
-    client: Client,
+    client: JournalNodeClient,
     journal: JournalId,
     namespace: NamespaceInfo,
     options: QuorumOptions,
@@ -72,7 +72,12 @@ impl NodeClient {
         let one = |target: &Target| {
             Arc::new(Self {
                 name: target.to_string(),
-                client: Client::new(target.clone(), options.client_options()),
+                client: JournalNodeClient::with_options(
+                    target.clone(),
+                    journal.as_str(),
+                    options.name_service_id.clone(),
+                    options.client_options(),
+                ),
                 journal: journal.clone(),
                 namespace: namespace.clone(),
                 options: options.clone(),
@@ -91,14 +96,7 @@ impl NodeClient {
         since: TxId,
         in_progress_ok: bool,
     ) -> Result<NodeManifest, NodeFailure> {
-        let request = GetEditLogManifestRequestProto {
-            jid: wire::journal_id_proto(&self.journal),
-            since_tx_id: since.0 as u64,
-            in_progress_ok: Some(in_progress_ok),
-            name_service_id: self.name_service_id(),
-        };
-        let answer: GetEditLogManifestResponseProto =
-            self.call("getEditLogManifest", &request).await?;
+        let answer = self.retry(|| self.client.manifest(since.0 as u64, in_progress_ok)).await?;
         Ok(NodeManifest {
             node: self.name.clone(),
             http: self.http_base(answer.from_url.as_deref(), answer.http_port),
@@ -111,33 +109,36 @@ impl NodeClient {
         &self,
         since: TxId,
     ) -> Result<GetJournaledEditsResponseProto, NodeFailure> {
-        let request = GetJournaledEditsRequestProto {
-            jid: wire::journal_id_proto(&self.journal),
-            since_tx_id: since.0 as u64,
-            max_txns: self.options.max_txns_per_read,
-            name_service_id: self.name_service_id(),
-        };
-        self.call("getJournaledEdits", &request).await
+        let max_txns = self.options.max_txns_per_read;
+        self.retry(|| self.client.journaled_edits(since.0 as u64, max_txns)).await
     }
 
     fn http_base(&self, from_url: Option<&str>, http_port: u32) -> String {
-        http_base(&self.client.target().host, from_url, http_port)
+        self.client.web_address(from_url, http_port)
     }
 
     fn name_service_id(&self) -> Option<String> {
         self.options.name_service_id.clone()
     }
 
-    /// Sends an RPC to the node and returns the response. Only failures to connect are retried,
-    /// because in that case the node cannot have received the request.
+    /// Sends an RPC to the node and returns the response.
     async fn call<R: Required>(
         &self,
         method: &str,
         request: &impl Message,
     ) -> Result<R, NodeFailure> {
+        self.retry(|| self.client.call(method, request)).await
+    }
+
+    /// Makes a call. Only failures to connect are retried, because in that case the node cannot have
+    /// received the request.
+    async fn retry<R, F: Future<Output = Result<R, ClientError>>>(
+        &self,
+        call: impl Fn() -> F,
+    ) -> Result<R, NodeFailure> {
         let mut retries = self.options.connect_retries;
         loop {
-            match self.client.call(method, request).await {
+            match call().await {
                 Err(ClientError::Connect { .. }) if retries > 0 => {
                     retries -= 1;
                     sleep(self.options.connect_retry_interval).await;

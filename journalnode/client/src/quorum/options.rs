@@ -4,10 +4,10 @@ use hadoop_conf::keys::{
     IPC_CLIENT_CONNECT_RETRY_INTERVAL, IPC_CLIENT_CONNECT_TIMEOUT, IPC_CLIENT_RPC_TIMEOUT_MS,
 };
 use hadoop_conf::{ConfError, Configuration, TimeUnit};
+use hadoop_health::journal_client::Q_JOURNAL_PROTOCOL;
 use hadoop_health::web::Credentials;
 use hadoop_ipc::client::{ClientOptions, Identity};
 
-const PROTOCOL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtocol";
 const VERSION: u64 = 1;
 const MIB: usize = 1024 * 1024;
 
@@ -100,7 +100,7 @@ impl Default for QuorumOptions {
             parallel_reads: 5,
             connect_retries: 10,
             connect_retry_interval: Duration::from_secs(1),
-            client: ClientOptions::new(PROTOCOL, VERSION, None),
+            client: ClientOptions::new(Q_JOURNAL_PROTOCOL, VERSION, None),
             credentials: Credentials::default(),
         }
     }

@@ -7,4 +7,4 @@ mod node_client;
 pub use access_test::test_access;
 pub(crate) use access_test::test_login;
 pub use beans::JournalBeans;
-pub use node_client::{Caller, JournalNodeClient};
+pub use node_client::{Caller, JournalNodeClient, Q_JOURNAL_PROTOCOL};

@@ -1,13 +1,18 @@
+use std::sync::Arc;
 use std::time::Duration;
 
 use hadoop_conf::HostPort;
 use hadoop_ipc::call::class_name::{AUTHORIZATION, RPC_NO_SUCH_PROTOCOL};
-use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
-use hadoop_proto::hdfs::StorageInfoProto;
+use hadoop_ipc::client::{
+    Client, ClientError, ClientOptions, Identity, Target, connect_with_sasl_timeouts,
+};
+use hadoop_proto::hdfs::{NamespaceInfoProto, StorageInfoProto};
 use hadoop_proto::qjournal::{
     GetEditLogManifestRequestProto, GetEditLogManifestResponseProto, GetJournalCTimeRequestProto,
     GetJournalCTimeResponseProto, GetJournalStateRequestProto, GetJournalStateResponseProto,
-    GetStorageInfoRequestProto, IsFormattedRequestProto, IsFormattedResponseProto, JournalIdProto,
+    GetJournaledEditsRequestProto, GetJournaledEditsResponseProto, GetStorageInfoRequestProto,
+    IsFormattedRequestProto, IsFormattedResponseProto, JournalIdProto, NewEpochRequestProto,
+    NewEpochResponseProto,
 };
 use hadoop_proto::{JsonProto, Message, Required};
 use hyper::header::{HeaderMap, HeaderName, HeaderValue};
@@ -22,8 +27,10 @@ use crate::overview::JournalReport;
 use crate::poll_error::of_page;
 use crate::web::HttpClient;
 
-const Q_JOURNAL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtocol";
-const INTER_Q_JOURNAL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.InterQJournalProtocol";
+/// The protocol of a journal's writer and readers.
+pub const Q_JOURNAL_PROTOCOL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtocol";
+const INTER_Q_JOURNAL_PROTOCOL: &str =
+    "org.apache.hadoop.hdfs.qjournal.protocol.InterQJournalProtocol";
 
 /// The kind of client that calls a JournalNode. With Kerberos and service-level authorization, each
 /// kind is authorized for a different protocol.
@@ -35,15 +42,16 @@ pub enum Caller {
     JournalNode,
 }
 
-/// A client for one journal on one JournalNode. It never modifies edits.
+/// A client for one journal on one JournalNode. Its callers choose the timeouts and the identity,
+/// and decide whether to repeat a call. Clones share their connections.
+#[derive(Clone)]
 pub struct JournalNodeClient {
-    target: Target,
     journal: JournalIdProto,
     nameservice: Option<String>,
     /// `QJournalProtocol`.
-    writers: Client,
+    writers: Arc<Client>,
     /// The additional clients that are used if the caller is a JournalNode.
-    peers: Option<PeerClients>,
+    peers: Option<Arc<PeerClients>>,
     rpc_timeout: Duration,
 }
 
@@ -74,22 +82,51 @@ impl JournalNodeClient {
             Client::new(target.clone(), options)
         };
         let (writers, peers) = match caller {
-            Caller::NameNode => (client(Q_JOURNAL, Q_JOURNAL), None),
+            Caller::NameNode => (client(Q_JOURNAL_PROTOCOL, Q_JOURNAL_PROTOCOL), None),
             Caller::JournalNode => {
                 let peers = PeerClients {
-                    inter: client(INTER_Q_JOURNAL, INTER_Q_JOURNAL),
-                    hadoop_2: client(Q_JOURNAL, Q_JOURNAL),
+                    inter: client(INTER_Q_JOURNAL_PROTOCOL, INTER_Q_JOURNAL_PROTOCOL),
+                    hadoop_2: client(Q_JOURNAL_PROTOCOL, Q_JOURNAL_PROTOCOL),
                 };
-                (client(Q_JOURNAL, INTER_Q_JOURNAL), Some(peers))
+                (client(Q_JOURNAL_PROTOCOL, INTER_Q_JOURNAL_PROTOCOL), Some(Arc::new(peers)))
             }
         };
         let journal = JournalIdProto { identifier: journal.to_owned() };
-        Self { target, journal, nameservice, writers, peers, rpc_timeout }
+        Self { journal, nameservice, writers: Arc::new(writers), peers, rpc_timeout }
+    }
+
+    /// Creates a client for a [`Caller::NameNode`] that has its own options for
+    /// [`Q_JOURNAL_PROTOCOL`].
+    pub fn with_options(
+        target: Target,
+        journal: &str,
+        nameservice: Option<String>,
+        options: ClientOptions,
+    ) -> Self {
+        Self {
+            journal: JournalIdProto { identifier: journal.to_owned() },
+            nameservice,
+            rpc_timeout: options.call_timeout,
+            writers: Arc::new(Client::new(target, options)),
+            peers: None,
+        }
+    }
+
+    /// Returns a client that uses the same connections, with another timeout for each call.
+    #[must_use]
+    pub fn within(&self, rpc_timeout: Duration) -> Self {
+        Self { rpc_timeout, ..self.clone() }
+    }
+
+    /// Connects within the connect timeout, unless a connection is open. Each SASL response may take
+    /// as long as a call, and the Kerberos ticket has its own timeout.
+    pub async fn connect(&self, ticket_timeout: Duration) -> Result<(), ClientError> {
+        connect_with_sasl_timeouts(&self.writers, self.rpc_timeout, ticket_timeout).await
     }
 
     /// Returns the address of the JournalNode.
     pub fn target(&self) -> &Target {
-        &self.target
+        self.writers.target()
     }
 
     pub(super) fn journal_id(&self) -> &str {
@@ -111,6 +148,36 @@ impl JournalNodeClient {
         self.call("getJournalState", &self.state_request()).await
     }
 
+    /// Makes the node promise `epoch`. From then on, the node rejects all earlier writers.
+    pub async fn new_epoch(
+        &self,
+        namespace: &NamespaceInfoProto,
+        epoch: u64,
+    ) -> Result<NewEpochResponseProto, ClientError> {
+        let request = NewEpochRequestProto {
+            jid: self.journal.clone(),
+            ns_info: namespace.clone(),
+            epoch,
+            name_service_id: self.nameservice.clone(),
+        };
+        self.call("newEpoch", &request).await
+    }
+
+    /// Returns at most `max_txns` edits from the node's cache, starting with transaction `since`.
+    pub async fn journaled_edits(
+        &self,
+        since: u64,
+        max_txns: u32,
+    ) -> Result<GetJournaledEditsResponseProto, ClientError> {
+        let request = GetJournaledEditsRequestProto {
+            jid: self.journal.clone(),
+            since_tx_id: since,
+            max_txns,
+            name_service_id: self.nameservice.clone(),
+        };
+        self.call("getJournaledEdits", &request).await
+    }
+
     /// Returns the report of a `journalnode`; `None` for Hadoop's JournalNode.
     pub async fn report(&self) -> Result<Option<JournalReport>, ClientError> {
         let json = self.call_extension(JournalReport::METHOD).await?;
@@ -118,15 +185,13 @@ impl JournalNodeClient {
     }
 
     /// Calls a method that only `journalnode` has; `None` if the node does not know the method.
-    pub(crate) async fn call_extension(&self, method: &str) -> Result<Option<String>, ClientError> {
+    pub async fn call_extension(&self, method: &str) -> Result<Option<String>, ClientError> {
         let request = self.state_request();
-        let answer: Result<JsonProto, _> = match &self.peers {
-            Some(PeerClients { inter, .. }) => inter.call(method, &request).await,
-            None => self.writers.call(method, &request).await,
-        };
-        match answer {
+        let client = self.peers.as_ref().map_or(&*self.writers, |peers| &peers.inter);
+        match client.call_within(self.rpc_timeout, method, &request).await {
             Ok(JsonProto { json }) => Ok(Some(json)),
-            Err(error) if is_unknown_method(&error) || is_hadoop_2_error(&error) => Ok(None),
+            Err(error) if is_unknown_method(&error) => Ok(None),
+            Err(error) if self.peers.is_some() && is_hadoop_2_error(&error) => Ok(None),
             Err(error) => Err(error),
         }
     }
@@ -147,7 +212,7 @@ impl JournalNodeClient {
             failed_parts,
         };
         let request = JsonProto { json: serde_json::to_string(&report).unwrap_or_default() };
-        self.writers.call::<_, JsonProto>(ArchiveReport::METHOD, &request).await.map(drop)
+        self.call::<JsonProto>(ArchiveReport::METHOD, &request).await.map(drop)
     }
 
     async fn report_archiver_start(&self, start_failure: Text) -> Result<(), ClientError> {
@@ -157,7 +222,7 @@ impl JournalNodeClient {
             start_failure,
         };
         let request = JsonProto { json: serde_json::to_string(&report).unwrap_or_default() };
-        self.writers.call::<_, JsonProto>(ArchiveReport::METHOD, &request).await.map(drop)
+        self.call::<JsonProto>(ArchiveReport::METHOD, &request).await.map(drop)
     }
 
     /// Makes the node save a copy of its journal, and returns the directory of the copy; `None` for
@@ -167,7 +232,7 @@ impl JournalNodeClient {
         let nameservice = self.nameservice.clone();
         let request = KeepJournalRequest { journal, nameservice, restore_ms };
         let request = JsonProto { json: serde_json::to_string(&request).unwrap_or_default() };
-        match self.writers.call(KEEP_JOURNAL_METHOD, &request).await {
+        match self.call(KEEP_JOURNAL_METHOD, &request).await {
             Ok(JsonProto { json }) => Ok(Some(serde_json::from_str(&json).unwrap_or_default())),
             Err(error) if is_unknown_method(&error) => Ok(None),
             Err(error) => Err(error),
@@ -180,39 +245,33 @@ impl JournalNodeClient {
         since: u64,
         in_progress_ok: bool,
     ) -> Result<GetEditLogManifestResponseProto, ClientError> {
-        self.manifest_within(self.rpc_timeout, since, in_progress_ok).await
-    }
-
-    pub(crate) async fn manifest_within(
-        &self,
-        timeout: Duration,
-        since: u64,
-        in_progress_ok: bool,
-    ) -> Result<GetEditLogManifestResponseProto, ClientError> {
         let request = GetEditLogManifestRequestProto {
             jid: self.journal.clone(),
             since_tx_id: since,
             in_progress_ok: Some(in_progress_ok),
             name_service_id: self.nameservice.clone(),
         };
-        if let Some(PeerClients { inter, .. }) = &self.peers {
-            match inter.call_within(timeout, "getEditLogManifestFromJournal", &request).await {
+        if let Some(PeerClients { inter, .. }) = self.peers.as_deref() {
+            match inter
+                .call_within(self.rpc_timeout, "getEditLogManifestFromJournal", &request)
+                .await
+            {
                 Err(error) if is_hadoop_2_error(&error) => {}
                 answer => return answer,
             }
         }
-        self.call_within(timeout, "getEditLogManifest", &request).await
+        self.call("getEditLogManifest", &request).await
     }
 
     /// Returns the journal's storage information; `None` for Hadoop 3.4 or older, which does not
     /// report it, and for a caller that is not a JournalNode.
     pub async fn storage_info(&self) -> Result<Option<StorageInfoProto>, ClientError> {
-        let Some(PeerClients { inter, .. }) = &self.peers else { return Ok(None) };
+        let Some(PeerClients { inter, .. }) = self.peers.as_deref() else { return Ok(None) };
         let request = GetStorageInfoRequestProto {
             jid: self.journal.clone(),
             name_service_id: self.nameservice.clone(),
         };
-        match inter.call("getStorageInfo", &request).await {
+        match inter.call_within(self.rpc_timeout, "getStorageInfo", &request).await {
             Err(error) if is_unknown_method(&error) || is_hadoop_2_error(&error) => Ok(None),
             answer => answer.map(Some),
         }
@@ -252,7 +311,7 @@ impl JournalNodeClient {
         let scheme = own.as_ref().map_or("http", url::Url::scheme);
         let port = own.as_ref().and_then(url::Url::port_or_known_default);
         let port = port.unwrap_or(http_port as u16);
-        format!("{scheme}://{}", HostPort { host: self.target.host.clone(), port })
+        format!("{scheme}://{}", HostPort { host: self.target().host.clone(), port })
     }
 
     fn state_request(&self) -> GetJournalStateRequestProto {
@@ -262,22 +321,14 @@ impl JournalNodeClient {
         }
     }
 
-    /// Calls a method of `QJournalProtocol`.
-    async fn call<Answer: Required>(
+    /// Calls any method of `QJournalProtocol`, such as the methods that only a writer needs.
+    pub async fn call<Answer: Required>(
         &self,
         method: &str,
         request: &impl Message,
     ) -> Result<Answer, ClientError> {
-        self.call_within(self.rpc_timeout, method, request).await
-    }
-
-    async fn call_within<Answer: Required>(
-        &self,
-        timeout: Duration,
-        method: &str,
-        request: &impl Message,
-    ) -> Result<Answer, ClientError> {
-        match (self.writers.call_within(timeout, method, request).await, &self.peers) {
+        let timeout = self.rpc_timeout;
+        match (self.writers.call_within(timeout, method, request).await, self.peers.as_deref()) {
             (Err(error), Some(PeerClients { hadoop_2, .. })) if is_hadoop_2_error(&error) => {
                 hadoop_2.call_within(timeout, method, request).await.map_err(explained)
             }
@@ -315,9 +366,9 @@ mod tests {
     use super::*;
     use crate::web::Credentials;
 
-    fn client() -> JournalNodeClient {
+    fn client(host: &str) -> JournalNodeClient {
         let identity = (Caller::NameNode, Identity::Claimed(None));
-        JournalNodeClient::new(Target::new("jn1", 8485), "j", None, identity, Duration::ZERO)
+        JournalNodeClient::new(Target::new(host, 8485), "j", None, identity, Duration::ZERO)
     }
 
     #[tokio::test]
@@ -333,7 +384,7 @@ mod tests {
             request
         };
         let http = HttpClient::new(Duration::from_secs(60), &Credentials::default());
-        let client = client();
+        let client = client("jn1");
         let web = format!("http://{address}");
         let (request, _) = tokio::join!(read_request, client.beans(&http, &web));
         let query = "GET /jmx?qry=Hadoop:service=JournalNode,name=Journal* HTTP/1.1";
@@ -342,7 +393,8 @@ mod tests {
 
     #[test]
     fn a_web_server_is_reached_at_the_configured_host() {
-        let client = client();
+        assert_eq!(client("::1").web_address(Some("nonsense"), 8480), "http://[::1]:8480");
+        let client = client("jn1");
         for (from_url, expected) in [
             (Some("http://0.0.0.0:8480"), "http://jn1:8480"),
             (Some("https://0.0.0.0:8481"), "https://jn1:8481"),

@@ -268,7 +268,7 @@ impl JournalNodePoller {
     async fn with_exact_txid(&self, mut node: JournalNodeInfo) -> Polled<JournalNodeInfo> {
         if let (Some(Implementation::Hadoop), Some(cached)) = (node.implementation, node.last_txid)
         {
-            match self.client.manifest_within(MANIFEST_TIMEOUT, cached + 1, true).await {
+            match self.client.within(MANIFEST_TIMEOUT).manifest(cached + 1, true).await {
                 Ok(manifest) => add_manifest(&mut node, &manifest),
                 Err(error) if is_access_denied(&error) => {}
                 Err(error) => return Err(advised(&error)),

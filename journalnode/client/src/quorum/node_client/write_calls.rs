@@ -93,11 +93,7 @@ impl NodeClient {
     }
 
     async fn journal_state(&self) -> Result<Answer, NodeFailure> {
-        let request = GetJournalStateRequestProto {
-            jid: wire::journal_id_proto(&self.journal),
-            name_service_id: self.name_service_id(),
-        };
-        let answer: GetJournalStateResponseProto = self.call("getJournalState", &request).await?;
+        let answer = self.retry(|| self.client.state()).await?;
         Ok(Answer::JournalState {
             promised: Epoch(answer.last_promised_epoch as i64),
             http: self.http_base(answer.from_url.as_deref(), answer.http_port),
@@ -105,13 +101,8 @@ impl NodeClient {
     }
 
     async fn new_epoch(&self, epoch: Epoch) -> Result<Answer, NodeFailure> {
-        let request = NewEpochRequestProto {
-            jid: wire::journal_id_proto(&self.journal),
-            ns_info: namespace_info_proto(&self.namespace),
-            epoch: epoch.0 as u64,
-            name_service_id: self.name_service_id(),
-        };
-        let answer: NewEpochResponseProto = self.call("newEpoch", &request).await?;
+        let namespace = namespace_info_proto(&self.namespace);
+        let answer = self.retry(|| self.client.new_epoch(&namespace, epoch.0 as u64)).await?;
         Ok(Answer::NewEpoch(answer.last_segment_tx_id.and_then(TxId::from_wire)))
     }
 
@@ -126,12 +117,7 @@ impl NodeClient {
     }
 
     pub(in crate::quorum) async fn is_formatted(&self) -> Result<bool, NodeFailure> {
-        let request = IsFormattedRequestProto {
-            jid: wire::journal_id_proto(&self.journal),
-            name_service_id: self.name_service_id(),
-        };
-        let answer: IsFormattedResponseProto = self.call("isFormatted", &request).await?;
-        Ok(answer.is_formatted)
+        self.retry(|| self.client.is_formatted()).await
     }
 
     fn info(&self, info: RequestInfo) -> RequestInfoProto {
