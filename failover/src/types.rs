@@ -1,6 +1,6 @@
 //! The names and states that all parts of the controller share.
 
-use hadoop_proto::common::HaServiceStateProto;
+use hadoop_health::ha_service::NameNodeState;
 use hadoop_proto::hdfs::ActiveNodeInfo;
 use hadoop_proto::{DecodeError, Message, decode};
 use thiserror::Error;
@@ -107,14 +107,13 @@ pub enum ServiceState {
     Observer,
 }
 
-impl ServiceState {
-    /// Converts the protobuf enum value. As in Hadoop, unknown values count as initializing.
-    pub fn from_wire(state: i32) -> Self {
-        match HaServiceStateProto::try_from(state) {
-            Ok(HaServiceStateProto::Active) => Self::Active,
-            Ok(HaServiceStateProto::Standby) => Self::Standby,
-            Ok(HaServiceStateProto::Observer) => Self::Observer,
-            Ok(HaServiceStateProto::Initializing) | Err(_) => Self::Initializing,
+impl From<NameNodeState> for ServiceState {
+    fn from(state: NameNodeState) -> Self {
+        match state {
+            NameNodeState::Initializing => Self::Initializing,
+            NameNodeState::Active => Self::Active,
+            NameNodeState::Standby => Self::Standby,
+            NameNodeState::Observer => Self::Observer,
         }
     }
 }

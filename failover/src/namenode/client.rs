@@ -37,21 +37,29 @@ impl BoundedClient {
         }
     }
 
-    /// Calls an RPC method and waits at most `limit` for the response. If the connection is refused
-    /// or the host is unreachable, connecting is retried up to the configured number of times, but
-    /// a request that has been sent is never retried.
+    /// Calls an RPC method and waits at most `limit` for the response.
     pub(crate) async fn call<Req: Message, Resp: Required>(
         &self,
         limit: Duration,
         method: &str,
         request: &Req,
     ) -> Result<Resp, Fault> {
+        self.attempt(limit, |left| self.rpc.call_within(left, method, request)).await
+    }
+
+    /// Makes a call, which receives the time that is left of `limit`. If the connection is refused
+    /// or the host is unreachable, connecting is retried up to the configured number of times, but
+    /// a request that has been sent is never retried.
+    pub(super) async fn attempt<T, F: Future<Output = Result<T, ClientError>>>(
+        &self,
+        limit: Duration,
+        call: impl Fn(Duration) -> F,
+    ) -> Result<T, Fault> {
         let deadline = Instant::now() + limit;
         let mut retries = self.connect_retries;
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
-            let answer = self.rpc.call_within(left, method, request).await;
-            let fault = match answer {
+            let fault = match call(left).await {
                 Ok(answer) => return Ok(answer),
                 // Report the full timeout, not the part that was left for this attempt.
                 Err(ClientError::Timeout { target, awaits_ticket, .. }) => {

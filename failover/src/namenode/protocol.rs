@@ -1,14 +1,13 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use hadoop_health::poll::HA_PROTOCOL;
+use hadoop_health::ha_service::{HA_PROTOCOL, monitor_health, service_status};
 use hadoop_ipc::client::{Disconnected, Target, with_sasl_in_call_timeout};
 use hadoop_proto::common::{
-    GetServiceStatusRequestProto, GetServiceStatusResponseProto, HaRequestSource,
-    HaStateChangeRequestInfoProto, MonitorHealthRequestProto, MonitorHealthResponseProto,
-    TransitionToActiveRequestProto, TransitionToActiveResponseProto,
-    TransitionToObserverRequestProto, TransitionToObserverResponseProto,
-    TransitionToStandbyRequestProto, TransitionToStandbyResponseProto,
+    HaRequestSource, HaStateChangeRequestInfoProto, TransitionToActiveRequestProto,
+    TransitionToActiveResponseProto, TransitionToObserverRequestProto,
+    TransitionToObserverResponseProto, TransitionToStandbyRequestProto,
+    TransitionToStandbyResponseProto,
 };
 
 use super::{BoundedClient, CallOptions, Fault};
@@ -57,19 +56,15 @@ impl NameNode {
 
     /// Queries the NameNode's HA state.
     pub async fn get_service_status(&self, limit: Duration) -> Result<ServiceStatus, Fault> {
-        let request = GetServiceStatusRequestProto {};
-        let answer: GetServiceStatusResponseProto =
-            self.client.call(limit, "getServiceStatus", &request).await?;
-        Ok(answer.into())
+        let status =
+            self.client.attempt(limit, |left| service_status(&self.client.rpc, left)).await?;
+        Ok(ServiceStatus { state: status.state.into(), not_ready_reason: status.not_ready_reason })
     }
 
     /// Checks the NameNode's health. An unhealthy NameNode causes
     /// [`HealthCheckFailed`](super::FaultKind::HealthCheckFailed).
     pub async fn monitor_health(&self, limit: Duration) -> Result<(), Fault> {
-        let request = MonitorHealthRequestProto {};
-        let MonitorHealthResponseProto {} =
-            self.client.call(limit, "monitorHealth", &request).await?;
-        Ok(())
+        self.client.attempt(limit, |left| monitor_health(&self.client.rpc, left)).await
     }
 
     /// Transitions the NameNode to active.
@@ -117,7 +112,7 @@ fn by_zkfc() -> HaStateChangeRequestInfoProto {
     HaStateChangeRequestInfoProto { req_source: HaRequestSource::RequestByZkfc as i32 }
 }
 
-/// The HA state that a NameNode reports (`HAServiceStatus`).
+/// The status that a NameNode reports, with the type of state that the engine uses.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServiceStatus {
     /// The HA state.
@@ -125,16 +120,6 @@ pub struct ServiceStatus {
     /// Why the NameNode is not ready to become active; `None` if it is ready or gives no reason.
     /// Hadoop's ZKFC ignores this field.
     pub not_ready_reason: Option<String>,
-}
-
-impl From<GetServiceStatusResponseProto> for ServiceStatus {
-    fn from(response: GetServiceStatusResponseProto) -> Self {
-        let ready = response.ready_to_become_active.unwrap_or(false);
-        Self {
-            state: ServiceState::from_wire(response.state),
-            not_ready_reason: response.not_ready_reason.filter(|why| !ready && !why.is_empty()),
-        }
-    }
 }
 
 #[cfg(test)]

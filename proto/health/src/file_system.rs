@@ -15,9 +15,10 @@ use hadoop_proto::client_protocol::{
     RenameRequest, SafeModeRequest, ServerDefaultsResponse, SnapshotRequest,
     SnapshottableListingResponse, TxIdRequest, TxIdResponse,
 };
-use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};
+use hadoop_proto::common::GetServiceStatusResponseProto;
 use hadoop_proto::{Message, Required};
 
+use crate::ha_service::{NameNodeState, ServiceStatus};
 use crate::is_unknown_method;
 use crate::refusal::{is_not_active, retry_while_busy};
 
@@ -98,10 +99,9 @@ impl FileSystemClient {
             return Ok(true);
         }
         // An observer serves reads too. The method came with observers, and fails without HA.
-        match self.call("getHAServiceState", &EmptyProto {}).await {
-            Ok(GetServiceStatusResponseProto { state, .. }) => {
-                return Ok(state == HaServiceStateProto::Active as i32);
-            }
+        match self.call::<GetServiceStatusResponseProto>("getHAServiceState", &EmptyProto {}).await
+        {
+            Ok(response) => return Ok(ServiceStatus::from(response).state == NameNodeState::Active),
             Err(ClientError::Remote(remote)) if remote.exception.class == SERVICE_FAILED => {}
             Err(error) if is_unknown_method(&error) => {}
             Err(error) => return Err(error),

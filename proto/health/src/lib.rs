@@ -6,6 +6,7 @@
 pub mod checks;
 pub mod configured;
 pub mod file_system;
+pub mod ha_service;
 pub mod journal_client;
 pub mod model;
 pub mod namenode;

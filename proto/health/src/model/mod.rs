@@ -27,6 +27,7 @@ mod text;
 mod verdict;
 mod zookeeper;
 
+pub use crate::ha_service::NameNodeState;
 pub use election::{
     Election, Failover, FencingTest, Lock, OngoingFailover, Outcome, Pause, Phases,
 };
@@ -44,8 +45,8 @@ pub use journal::{
 };
 pub use namenode::{
     Condition, ControllerInfo, Fact, Health, Implementation, LateRole, NameNodeFacts, NameNodeInfo,
-    NameNodeProgress, NameNodeState, Readiness, SafeMode, SafeModeCause, SelfFencing, ServiceCheck,
-    Stall, StallSign,
+    NameNodeProgress, Readiness, SafeMode, SafeModeCause, SelfFencing, ServiceCheck, Stall,
+    StallSign,
 };
 pub use nameservice::{ClusterInfo, ForeignKind, ForeignNameservice, NameserviceInfo};
 pub use parts::{FailedParts, JournalPartFailures, PartFailure};

@@ -9,6 +9,7 @@ use super::host::{AccessResult, HostFaults};
 use super::poll_error::{PollError, PollErrorKind, Polled, error_kind};
 use super::suspension::Suspension;
 use super::text::Text;
+pub(super) use crate::ha_service::NameNodeState;
 
 /// The time in which the DataNodes find a NameNode that has started.
 const REGISTRATION_TIMEOUT_MS: u64 = 90_000;
@@ -215,22 +216,6 @@ impl NameNodeInfo {
         let confirmed = self.stall_signs().filter(|stall| stall.is_confirmed());
         confirmed.max_by_key(|stall| (!stall.may_be_overload(), stall.sign == StallSign::NoReply))
     }
-}
-
-/// The state that a NameNode reports.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, derive_more::Display)]
-#[display(rename_all = "lowercase")]
-#[serde(rename_all = "lowercase")]
-pub enum NameNodeState {
-    /// Serves reads and writes.
-    Active,
-    /// Tails the edit log, and may become active.
-    Standby,
-    /// Tails the edit log and serves reads.
-    Observer,
-    /// Starting, stopping, or in a state that this release does not know.
-    #[serde(other)]
-    Initializing,
 }
 
 /// The role of a NameNode according to its controller, or to a call that outlasts the poll.

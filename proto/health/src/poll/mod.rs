@@ -36,9 +36,6 @@ pub use nameservice::{NameservicePoller, judge_cluster};
 pub use progress::with_progress;
 pub use service_probe::ServiceProbe;
 
-/// The RPC protocol that reports the HA state and the health of a NameNode.
-pub const HA_PROTOCOL: &str = "org.apache.hadoop.ha.HAServiceProtocol";
-
 /// The kind of program that reads a poller's results.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reader {

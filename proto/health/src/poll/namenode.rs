@@ -11,17 +11,14 @@ use hadoop_conf::nameservices::{
 use hadoop_conf::{Configuration, HostPort};
 use hadoop_ipc::call::class_name::HEALTH_CHECK_FAILED;
 use hadoop_ipc::client::{Client, ClientError};
-use hadoop_proto::common::{
-    GetServiceStatusRequestProto, GetServiceStatusResponseProto, HaServiceStateProto,
-    MonitorHealthRequestProto, MonitorHealthResponseProto,
-};
 use parking_lot::Mutex;
 
 use super::controller::{ControllerPoller, PolledController};
 use super::denial::DenialCache;
 use super::role_probe::RoleProbe;
-use super::{ClusterAccess, HA_PROTOCOL, Reader, ServiceProbe, facts, rpc_client};
+use super::{ClusterAccess, Reader, ServiceProbe, facts, rpc_client};
 use crate::file_system::FileSystemClient;
+use crate::ha_service::{HA_PROTOCOL, ServiceStatus, monitor_health, service_status};
 use crate::model::{
     Condition, ControllerReport, Health, LateRole, MIN_TOLERANCE_MS, NameNodeFacts, NameNodeInfo,
     NameNodeProgress, NameNodeState, OngoingFailover, PollError, PollErrorKind, Polled, Readiness,
@@ -283,10 +280,7 @@ impl NameNodePoller {
     /// lifeline address.
     async fn status(&self) -> Polled<Status> {
         let call = async |client: &Client| {
-            let response = retry_while_busy(|| {
-                client.call("getServiceStatus", &GetServiceStatusRequestProto {})
-            })
-            .await;
+            let response = retry_while_busy(|| service_status(client, self.reader.timeout())).await;
             response.map(status).map_err(|error| of_call(&error))
         };
         let both = async {
@@ -300,10 +294,8 @@ impl NameNodePoller {
     async fn health(&self) -> Polled<Health> {
         let client = self.lifeline.as_ref().unwrap_or(&self.service);
         let call = async {
-            match retry_while_busy(|| client.call("monitorHealth", &MonitorHealthRequestProto {}))
-                .await
-            {
-                Ok(MonitorHealthResponseProto {}) => Ok(Health::Healthy),
+            match retry_while_busy(|| monitor_health(client, self.reader.timeout())).await {
+                Ok(()) => Ok(Health::Healthy),
                 Err(error) if has_failed_check(&error) => {
                     Ok(Health::Unhealthy(reason(&error).into()))
                 }
@@ -408,15 +400,8 @@ fn has_failed_check(error: &ClientError) -> bool {
     matches!(error, ClientError::Remote(remote) if remote.exception.class == HEALTH_CHECK_FAILED)
 }
 
-fn status(response: GetServiceStatusResponseProto) -> Status {
-    let role = match HaServiceStateProto::try_from(response.state) {
-        Ok(HaServiceStateProto::Active) => NameNodeState::Active,
-        Ok(HaServiceStateProto::Standby) => NameNodeState::Standby,
-        Ok(HaServiceStateProto::Observer) => NameNodeState::Observer,
-        _ => NameNodeState::Initializing,
-    };
-    let is_ready = response.ready_to_become_active.unwrap_or(false);
-    let readiness = match response.not_ready_reason.filter(|why| !is_ready && !why.is_empty()) {
+fn status(ServiceStatus { state: role, not_ready_reason }: ServiceStatus) -> Status {
+    let readiness = match not_ready_reason {
         _ if matches!(role, NameNodeState::Active | NameNodeState::Observer) => {
             Err(PollError::not_polled())
         }

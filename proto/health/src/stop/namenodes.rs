@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use crate::configured::RpcAddresses;
 use crate::file_system::{CLIENT_PROTOCOL, FileSystemClient, roll_edits};
-use crate::poll::HA_PROTOCOL;
+use crate::ha_service::{HA_PROTOCOL, NameNodeState, service_status};
 use crate::poll_error::is_access_denied;
 use crate::reason;
 use crate::refusal::{is_busy, is_not_active, retry_while_busy};
@@ -24,9 +24,6 @@ use hadoop_ipc::client::{
 };
 use hadoop_proto::Message;
 use hadoop_proto::client_protocol::{EmptyProto, TxIdRequest};
-use hadoop_proto::common::{
-    GetServiceStatusRequestProto, GetServiceStatusResponseProto, HaServiceStateProto,
-};
 
 use super::quorum::WriterState;
 
@@ -114,13 +111,8 @@ impl NameNodes {
         // A NameNode whose Kerberos handshake is slow has accepted the connection, so the timeout
         // must not be reported as a failure to connect.
         let client = with_sasl_in_call_timeout(self.client(HA_PROTOCOL, address));
-        let status: Result<GetServiceStatusResponseProto, _> =
-            retry_while_busy(|| client.call("getServiceStatus", &GetServiceStatusRequestProto {}))
-                .await;
-        let error = match status {
-            Ok(status) if status.state == HaServiceStateProto::Active as i32 => {
-                return Role::Active;
-            }
+        let error = match retry_while_busy(|| service_status(&client, CALL_TIMEOUT)).await {
+            Ok(status) if status.state == NameNodeState::Active => return Role::Active,
             Ok(_) => return Role::NotActive,
             Err(error) => error,
         };
