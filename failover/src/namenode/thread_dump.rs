@@ -1,15 +1,14 @@
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::time::Duration;
 
-use bytes::Bytes;
+use hadoop_conf::HostPort;
+use hadoop_health::web::HttpClient;
 use hadoop_ipc::client::Target;
 use hadoop_ipc::net::Destination;
-use http_body_util::{BodyExt, Empty};
+use http_body_util::BodyExt;
 use hyper::body::Incoming;
-use hyper::client::conn::http1;
-use hyper::header::HOST;
-use hyper::{Request, Response, StatusCode};
-use hyper_util::rt::TokioIo;
+use hyper::http::uri::InvalidUri;
+use hyper::{Response, StatusCode};
 use thiserror::Error;
 use tokio::time::timeout;
 use tracing::{info, warn};
@@ -35,16 +34,16 @@ pub struct ThreadDump {
 pub enum ThreadDumpError {
     /// The connection attempt failed.
     #[error("cannot connect: {0}")]
-    Connect(#[from] std::io::Error),
+    Connect(#[from] io::Error),
     /// The complete response did not arrive in time.
     #[error("no response within {0:?}")]
     TimedOut(Duration),
     /// The response is not HTTP, or is incomplete.
     #[error("invalid response: {0}")]
-    Http(#[from] hyper::Error),
+    Http(io::Error),
     /// The host name makes the request invalid.
     #[error("bad request: {0}")]
-    Request(#[from] hyper::http::Error),
+    Request(#[from] InvalidUri),
     /// The server returned an unexpected HTTP status.
     #[error("the server responded with {0}")]
     Status(StatusCode),
@@ -104,29 +103,21 @@ impl ThreadDump {
             ErrorKind::TimedOut => ThreadDumpError::TimedOut(self.timeout),
             _ => ThreadDumpError::Connect(error),
         })?;
-        let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
-        let request = Request::get("/stacks")
-            .header(HOST, self.address.to_string())
-            .body(Empty::<Bytes>::new())?;
-        let exchange = async {
-            let response = self.within(sender.send_request(request)).await??;
-            match response.status() {
-                StatusCode::OK => self.body(response).await,
-                other => Err(ThreadDumpError::Status(other)),
-            }
-        };
-        let mut exchange = std::pin::pin!(exchange);
-        tokio::select! {
-            answer = exchange.as_mut() => answer,
-            // The connection may close before the last part of the response is read.
-            _ = connection => exchange.await,
+        let Target { host, port } = self.address.clone();
+        let url = format!("http://{}/stacks", HostPort { host, port }).parse()?;
+        let response = self.within(HttpClient::over(stream, self.timeout).get(url)).await?;
+        let response = response.map_err(ThreadDumpError::Http)?;
+        match response.status() {
+            StatusCode::OK => self.body(response).await,
+            other => Err(ThreadDumpError::Status(other)),
         }
     }
 
     async fn body(&self, mut response: Response<Incoming>) -> Result<String, ThreadDumpError> {
         let mut page = Vec::new();
         while let Some(frame) = self.within(response.frame()).await? {
-            if let Ok(data) = frame?.into_data() {
+            let frame = frame.map_err(|error| ThreadDumpError::Http(io::Error::other(error)))?;
+            if let Ok(data) = frame.into_data() {
                 page.extend_from_slice(&data);
             }
             if page.len() > MAX_PAGE_BYTES {

@@ -6,15 +6,18 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use hadoop_ipc::net::connect_within;
+use hadoop_ipc::net::{TcpStream, connect_within};
+use hadoop_process::task;
 use http_body_util::{BodyExt, Empty, Limited};
 use hyper::body::{Bytes, Incoming};
 use hyper::header::{ACCEPT, AUTHORIZATION, HeaderMap, HeaderValue, RANGE};
 use hyper::http::uri::Scheme;
+use hyper::rt::Executor;
 use hyper::{Request, Response, StatusCode, Uri};
 use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::{Connected, Connection};
 use hyper_util::rt::{TokioExecutor, TokioIo};
+use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
@@ -46,7 +49,7 @@ impl HttpClient {
         let Credentials { tls, introduction } = credentials.clone();
         let client = Client::builder(TokioExecutor::new())
             .pool_max_idle_per_host(0)
-            .build(Connector { io_timeout, tls: tls.clone() });
+            .build(Connector { io_timeout, tls: tls.clone(), opened: Arc::default() });
         Self { client, tls, introduction, io_timeout }
     }
 
@@ -55,8 +58,21 @@ impl HttpClient {
         let Credentials { tls, introduction } = credentials.clone();
         let client = Client::builder(TokioExecutor::new())
             .pool_idle_timeout(IDLE_CONNECTION_TTL)
-            .build(Connector { io_timeout, tls: tls.clone() });
+            .build(Connector { io_timeout, tls: tls.clone(), opened: Arc::default() });
         Self { client, tls, introduction, io_timeout }
+    }
+
+    /// Creates a client without credentials for one request over a plain connection that is already
+    /// open. The caller can then handle a failure to connect apart from the request.
+    pub fn over(stream: TcpStream, io_timeout: Duration) -> Self {
+        let tls = ClientTls::default();
+        let opened = Arc::new(Mutex::new(Some(stream)));
+        let client = Client::builder(TaskExecutor).pool_max_idle_per_host(0).build(Connector {
+            io_timeout,
+            tls: tls.clone(),
+            opened,
+        });
+        Self { client, tls, introduction: None, io_timeout }
     }
 
     pub(crate) fn is_anonymous(&self) -> bool {
@@ -179,10 +195,23 @@ const HTTP_PORT: u16 = 80;
 const HTTPS_PORT: u16 = 443;
 
 /// Connects to the host of a URL through the socket layer that the RPC client uses.
-#[derive(Clone, Debug)]
+#[derive(Clone, derive_more::Debug)]
 struct Connector {
     io_timeout: Duration,
     tls: ClientTls,
+    /// The connection for the first request, if the caller has opened it.
+    #[debug(skip)]
+    opened: Arc<Mutex<Option<TcpStream>>>,
+}
+
+/// Runs a connection as a task that a simulation suspends and kills together with its process.
+#[derive(Clone, Copy)]
+struct TaskExecutor;
+
+impl<F: Future<Output = ()> + Send + 'static> Executor<F> for TaskExecutor {
+    fn execute(&self, connection: F) {
+        task::spawn(connection);
+    }
 }
 
 /// An HTTP connection, with or without TLS.
@@ -206,8 +235,15 @@ impl Service<Uri> for Connector {
     }
 
     fn call(&mut self, uri: Uri) -> Self::Future {
-        let Self { io_timeout, tls } = self.clone();
-        Box::pin(async move { open(&uri, &tls, io_timeout).await.map(TokioIo::new) })
+        let Self { io_timeout, tls, opened } = self.clone();
+        let opened = opened.lock().take();
+        Box::pin(async move {
+            let stream: Box<dyn Stream> = match opened {
+                Some(stream) => Box::new(stream),
+                None => open(&uri, &tls, io_timeout).await?,
+            };
+            Ok(TokioIo::new(stream))
+        })
     }
 }
 
