@@ -91,15 +91,6 @@ impl Fault {
         Self { target: target.to_string(), kind, message }
     }
 
-    /// Whether the server may have executed the call.
-    pub fn may_have_happened(&self) -> bool {
-        use FaultKind::*;
-        !matches!(
-            self.kind,
-            AccessDenied | NotStartedYet | Refused | ConnectTimedOut | Unresolved | Unreachable
-        )
-    }
-
     /// Whether the server sent nothing at all. This includes `Unreachable`, which a dead host
     /// causes once its neighbours' ARP entries have expired.
     pub(crate) fn is_silence(&self) -> bool {
@@ -210,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn only_calls_that_never_started_are_known_to_have_had_no_effect() {
+    fn transport_errors_are_distinguished() {
         let connect = |kind: ErrorKind| {
             let source = Arc::new(io::Error::from(kind));
             fault(ClientError::Connect { target: Target::new("nn1", 8020), source })
@@ -222,17 +213,14 @@ mod tests {
             (ErrorKind::HostUnreachable, FaultKind::Unreachable),
         ];
         for (kind, expected) in cases {
-            let fault = connect(kind);
-            assert_eq!(fault.kind, expected);
-            assert!(!fault.may_have_happened());
+            assert_eq!(connect(kind).kind, expected);
         }
         let target = Target::new("nn1", 8020);
         let after = Duration::from_secs(5);
         let timeout = ClientError::Timeout { target, after, awaits_ticket: false };
-        assert!(fault(timeout).may_have_happened());
+        assert_eq!(fault(timeout).kind, FaultKind::TimedOut);
         let reset = Closed::from(io::Error::from(ErrorKind::ConnectionReset));
         let reset = fault(ClientError::Closed(reset));
         assert_eq!(reset.kind, FaultKind::Broken(HowClosed::Reset));
-        assert!(reset.may_have_happened());
     }
 }

@@ -5,8 +5,7 @@ use hadoop_health::ha_service::{HA_PROTOCOL, monitor_health, service_status};
 use hadoop_ipc::client::{Disconnected, Target, with_sasl_in_call_timeout};
 use hadoop_proto::common::{
     HaRequestSource, HaStateChangeRequestInfoProto, TransitionToActiveRequestProto,
-    TransitionToActiveResponseProto, TransitionToObserverRequestProto,
-    TransitionToObserverResponseProto, TransitionToStandbyRequestProto,
+    TransitionToActiveResponseProto, TransitionToStandbyRequestProto,
     TransitionToStandbyResponseProto,
 };
 
@@ -80,14 +79,6 @@ impl NameNode {
         let request = TransitionToStandbyRequestProto { req_info: by_zkfc() };
         let TransitionToStandbyResponseProto {} =
             self.client.call(limit, "transitionToStandby", &request).await?;
-        Ok(())
-    }
-
-    /// Transitions the NameNode to observer.
-    pub async fn transition_to_observer(&self, limit: Duration) -> Result<(), Fault> {
-        let request = TransitionToObserverRequestProto { req_info: by_zkfc() };
-        let TransitionToObserverResponseProto {} =
-            self.client.call(limit, "transitionToObserver", &request).await?;
         Ok(())
     }
 

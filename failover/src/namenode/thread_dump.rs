@@ -61,12 +61,8 @@ impl ThreadDump {
             .collect()
     }
 
-    /// Fetches the dump and logs all of it at INFO. A failure is logged as a warning.
-    pub async fn log(&self) {
-        Self::log_first(std::slice::from_ref(self)).await;
-    }
-
-    /// Like [`log`](Self::log), using the first of these servers that accepts a connection.
+    /// Fetches the dump from the first of these servers that accepts a connection, and logs all of it
+    /// at INFO. A failure is logged as a warning.
     pub async fn log_first(servers: &[Self]) {
         let mut failure = None;
         for server in servers {

@@ -21,13 +21,9 @@ async fn fc_064_transition_requests_match_hadoops_encoding() {
     let namenode = name_node(server.address);
     namenode.transition_to_active(CALL_TIMEOUT).await.unwrap();
     namenode.transition_to_standby(CALL_TIMEOUT).await.unwrap();
-    namenode.transition_to_observer(CALL_TIMEOUT).await.unwrap();
     let calls = server.calls();
     let methods = calls.iter().map(|(method, _)| method.as_str());
-    assert_eq!(
-        methods.collect::<Vec<_>>(),
-        ["transitionToActive", "transitionToStandby", "transitionToObserver"]
-    );
+    assert_eq!(methods.collect::<Vec<_>>(), ["transitionToActive", "transitionToStandby"]);
     assert!(calls.iter().all(|(_, request)| request[..] == [0x0a, 0x02, 0x08, 0x02]));
 }
 
@@ -118,6 +114,5 @@ async fn a_call_that_was_sent_is_never_sent_again() {
         soon(async { tokio::join!(namenode.transition_to_active(CALL_TIMEOUT), cut) }).await;
     let fault = fault.unwrap_err();
     assert_eq!(fault.kind, FaultKind::Broken(HowClosed::Reset));
-    assert!(fault.may_have_happened());
     assert_eq!(server.calls().len(), 1);
 }

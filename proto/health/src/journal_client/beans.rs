@@ -9,6 +9,7 @@ use crate::model::{
 #[derive(Clone, Debug, PartialEq)]
 pub struct JournalBeans {
     journal: Value,
+    /// The node-wide `JournalNodeInfo` bean; null if the page has no such bean.
     info: Value,
 }
 
@@ -59,11 +60,6 @@ impl JournalBeans {
         let has_synced = self.number("Syncs60sNumOps") != Some(0);
         let time = self.number(&format!("Syncs60s{percentile}thPercentileLatencyMicros"));
         time.filter(|_| has_synced)
-    }
-
-    /// Returns the node-wide `JournalNodeInfo` bean; null if the page has no such bean.
-    pub fn info(&self) -> &Value {
-        &self.info
     }
 
     /// Whether the node has an in-progress segment open. Every segment begins with an edit, so no
@@ -136,7 +132,7 @@ mod tests {
         assert_eq!((node.last_txid, node.sync_p99_micros), (Some(11822), Some(19573)));
         assert_eq!(node.last_write_ms, Some(1_795_397_753_847));
         assert_eq!(beans.number("FreeSpaceBytes"), None);
-        assert!(beans.info()["Version"].as_str().unwrap().starts_with("3.4.3"));
+        assert!(beans.info["Version"].as_str().unwrap().starts_with("3.4.3"));
         assert_eq!(JournalBeans::in_page(JAVA, "other"), None);
         for page in ["", "{}", "[]", "null", r#"{"beans":{}}"#, r#"{"beans":[1]}"#] {
             assert_eq!(JournalBeans::in_page(page.as_bytes(), "nsd1907"), None, "{page}");
@@ -179,6 +175,6 @@ mod tests {
         assert_eq!((beans.sync_micros(99), beans.number("LastWriterEpoch")), (None, None));
         assert_eq!((beans.text("LastWriter"), beans.flag("OutOfService")), (None, Some(true)));
         assert_eq!(beans.to_info().last_write_ms, None);
-        assert_eq!(beans.info()["IndexState"], Value::Null);
+        assert_eq!(beans.info["IndexState"], Value::Null);
     }
 }

@@ -288,11 +288,7 @@ impl JournalNodeClient {
     }
 
     /// Returns the metrics that are available only from the node's web server at the URL `web`.
-    pub async fn beans(&self, http: &HttpClient, web: &str) -> Result<JournalBeans, String> {
-        self.poll_beans(http, web).await.map_err(|error| error.to_string())
-    }
-
-    pub(crate) async fn poll_beans(&self, http: &HttpClient, web: &str) -> Polled<JournalBeans> {
+    pub(crate) async fn beans(&self, http: &HttpClient, web: &str) -> Polled<JournalBeans> {
         let preference = HeaderValue::from_static(JournalBeans::TEXT_PREFERENCE);
         let headers = HeaderMap::from_iter([(HeaderName::from_static("prefer"), preference)]);
         let page = http.page_with(&format!("{web}{}", JournalBeans::PATH), headers).await;

@@ -240,7 +240,7 @@ impl JournalNodePoller {
 
     async fn beans(&self, web_address: Option<&str>, sources: &Sources) -> Polled<JournalBeans> {
         let beans = match web_address {
-            Some(web) => self.page_denials.call(self.client.poll_beans(&self.http, web)).await,
+            Some(web) => self.page_denials.call(self.client.beans(&self.http, web)).await,
             None => Err(PollError::new(
                 PollErrorKind::Failed,
                 "the JournalNode did not report its HTTP address",
@@ -252,7 +252,7 @@ impl JournalNodePoller {
 
     /// Polls a node whose service-level authorization reserves the usual calls for NameNodes.
     async fn read_unauthorized(&self, web: &str) -> Polled<JournalNodeInfo> {
-        let beans = self.client.poll_beans(&self.http, web).await?;
+        let beans = self.client.beans(&self.http, web).await?;
         let node = JournalNodeInfo {
             promised_epoch: beans.number("LastPromisedEpoch"),
             ..beans.to_info()
