@@ -37,21 +37,29 @@ impl BoundedClient {
         }
     }
 
-    /// Calls an RPC method and waits at most `limit` for the response. If the connection is refused
-    /// or the host is unreachable, connecting is retried up to the configured number of times, but
-    /// a request that has been sent is never retried.
+    /// Calls an RPC method and waits at most `limit` for the response.
     pub(crate) async fn call<Req: Message, Resp: Required>(
         &self,
         limit: Duration,
         method: &str,
         request: &Req,
     ) -> Result<Resp, Fault> {
+        self.attempt(limit, |left| self.rpc.call_within(left, method, request)).await
+    }
+
+    /// Makes a call, which receives the time that is left of `limit`. If the connection is refused
+    /// or the host is unreachable, connecting is retried up to the configured number of times, but
+    /// a request that has been sent is never retried.
+    pub(super) async fn attempt<T, F: Future<Output = Result<T, ClientError>>>(
+        &self,
+        limit: Duration,
+        call: impl Fn(Duration) -> F,
+    ) -> Result<T, Fault> {
         let deadline = Instant::now() + limit;
         let mut retries = self.connect_retries;
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
-            let answer = self.rpc.call_within(left, method, request).await;
-            let fault = match answer {
+            let fault = match call(left).await {
                 Ok(answer) => return Ok(answer),
                 // Report the full timeout, not the part that was left for this attempt.
                 Err(ClientError::Timeout { target, awaits_ticket, .. }) => {
@@ -76,7 +84,7 @@ impl BoundedClient {
 
     /// Like [`connect`](Self::connect), with separate timeouts for each SASL `response` and for the
     /// Kerberos `ticket`. A late ticket causes [`AccessDenied`](super::FaultKind::AccessDenied).
-    pub(crate) async fn connect_with_sasl_timeouts(
+    pub(super) async fn connect_with_sasl_timeouts(
         &self,
         response: Duration,
         ticket: Duration,
@@ -174,7 +182,7 @@ impl CallOptions {
         look_up(&rpc_target(address), &self.identity).await?.connect(limit).await
     }
 
-    pub(super) fn client(&self, protocol: &str) -> ClientOptions {
+    pub(crate) fn client(&self, protocol: &str) -> ClientOptions {
         ClientOptions {
             connect_timeout: self.connect_timeout,
             max_idle: self.max_idle,

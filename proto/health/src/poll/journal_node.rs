@@ -240,7 +240,7 @@ impl JournalNodePoller {
 
     async fn beans(&self, web_address: Option<&str>, sources: &Sources) -> Polled<JournalBeans> {
         let beans = match web_address {
-            Some(web) => self.page_denials.call(self.client.poll_beans(&self.http, web)).await,
+            Some(web) => self.page_denials.call(self.client.beans(&self.http, web)).await,
             None => Err(PollError::new(
                 PollErrorKind::Failed,
                 "the JournalNode did not report its HTTP address",
@@ -252,7 +252,7 @@ impl JournalNodePoller {
 
     /// Polls a node whose service-level authorization reserves the usual calls for NameNodes.
     async fn read_unauthorized(&self, web: &str) -> Polled<JournalNodeInfo> {
-        let beans = self.client.poll_beans(&self.http, web).await?;
+        let beans = self.client.beans(&self.http, web).await?;
         let node = JournalNodeInfo {
             promised_epoch: beans.number("LastPromisedEpoch"),
             ..beans.to_info()
@@ -268,7 +268,7 @@ impl JournalNodePoller {
     async fn with_exact_txid(&self, mut node: JournalNodeInfo) -> Polled<JournalNodeInfo> {
         if let (Some(Implementation::Hadoop), Some(cached)) = (node.implementation, node.last_txid)
         {
-            match self.client.manifest_within(MANIFEST_TIMEOUT, cached + 1, true).await {
+            match self.client.within(MANIFEST_TIMEOUT).manifest(cached + 1, true).await {
                 Ok(manifest) => add_manifest(&mut node, &manifest),
                 Err(error) if is_access_denied(&error) => {}
                 Err(error) => return Err(advised(&error)),
