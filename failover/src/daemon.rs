@@ -198,9 +198,6 @@ impl Daemon {
             namenodes,
             health,
             paused,
-            session_tries: settings
-                .exit_without_zookeeper
-                .then_some(settings.zookeeper.operation_retries),
         };
         let event_loop = EventLoop::new(parts, mailbox);
         Ok(Self {

@@ -7,8 +7,8 @@ use bytes::Bytes;
 use failover::settings::ZooKeeperSettings;
 use failover::types::{ActiveNode, NameNodeId};
 use failover::zookeeper::{
-    AclEntry, AncestorAcls, AuthEntry, Client, CreateMode, Ensemble, LockError, SessionEvent,
-    ZooKeeperLock, ZooKeeperSession,
+    AclEntry, AuthEntry, Client, CreateMode, Ensemble, LockError, SessionEvent, ZooKeeperLock,
+    ZooKeeperSession,
 };
 use system_tests::process::WorkDir;
 use system_tests::zookeeper::{Chroot, TICK, start_proxy};
@@ -70,7 +70,7 @@ pub fn lock(settings: &ZooKeeperSettings) -> Result<ZooKeeperLock> {
 pub async fn formatted(settings: &ZooKeeperSettings) -> Result<ZooKeeperLock> {
     let lock = lock(settings)?;
     let administration = lock.administer().await?;
-    administration.create(AncestorAcls::Keep).await?;
+    administration.create().await?;
     administration.close().await;
     Ok(lock)
 }

@@ -14,9 +14,7 @@ use tracing::{error, info, warn};
 
 use crate::daemon::{Daemon, Exit, run_watchdog, stop_signal};
 use crate::settings::{ControllerSettings, NameNodeSettings, StartFailure};
-use crate::zookeeper::{
-    Administration, AncestorAcls, LockError, LockOwner, Refusals, ZooKeeperLock,
-};
+use crate::zookeeper::{Administration, LockError, LockOwner, Refusals, ZooKeeperLock};
 
 pub use arguments::{Action, Arguments, FormatRequest, USAGE, confirm};
 pub(crate) use arguments::{FORMAT, JAVA_ARGUMENTS, format_command};
@@ -139,8 +137,7 @@ async fn format_now(
     request: FormatRequest,
 ) -> Result<u8, StartFailure> {
     let parent = &settings.zookeeper.parent;
-    let ancestors = AncestorAcls::configured(settings);
-    let outcome = format(administration, request, ancestors, || confirm_format(parent)).await;
+    let outcome = format(administration, request, || confirm_format(parent)).await;
     let outcome = outcome.map_err(|error| failed_at(settings, error))?;
     match outcome {
         FormatOutcome::Formatted => info!("initialized {parent} in ZooKeeper"),
@@ -227,7 +224,6 @@ impl FormatOutcome {
 pub async fn format(
     administration: &Administration,
     request: FormatRequest,
-    ancestors: AncestorAcls,
     confirm_format: impl FnOnce() -> bool,
 ) -> Result<FormatOutcome, LockError> {
     if administration.session().parent_exists().await? {
@@ -241,6 +237,6 @@ pub async fn format(
         }
         administration.clear().await?;
     }
-    administration.create(ancestors).await?;
+    administration.create().await?;
     Ok(FormatOutcome::Formatted)
 }

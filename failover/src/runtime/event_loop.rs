@@ -3,7 +3,6 @@ mod operator_requests;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hadoop_process::plural::counted;
 use hadoop_process::task;
 use hadoop_process::tools::time::now_ms;
 use tokio::sync::mpsc;
@@ -47,10 +46,6 @@ pub struct EventLoop {
     latest: SharedSnapshot,
     ledger: LedgerWriter,
     timers: Timers,
-    /// See [`EventLoopParts::session_tries`].
-    session_tries: Option<u32>,
-    /// The number of consecutive failures to open a session.
-    failed_sessions: u32,
     /// Whether a health check has timed out since the last health report, and the engine has
     /// counted that as a failure.
     has_timed_out: bool,
@@ -96,8 +91,6 @@ impl EventLoop {
             latest,
             ledger: LedgerWriter::new(inputs, parts.paused),
             timers: Timers::new(start, parts.session_timeout, parts.longest_turn),
-            session_tries: parts.session_tries,
-            failed_sessions: 0,
             has_timed_out: false,
             lock_holder: None,
             promoted_at: None,
@@ -372,7 +365,6 @@ impl EventLoop {
     fn session_opened(&mut self, no: SessionSeq, result: Result<Arc<ZooKeeperSession>, LockError>) {
         match result {
             Ok(session) => {
-                self.failed_sessions = 0;
                 let owner = session.id();
                 let timeout = session.timeout();
                 let contact = self.timers.at(session.last_contact().into());
@@ -384,20 +376,8 @@ impl EventLoop {
             }
             Err(fault) => {
                 self.executor.sessions.not_opened(no);
-                self.failed_sessions += 1;
                 self.handle(Event::SessionNotOpened { session: no, fault });
-                self.give_up_on_ensemble();
             }
-        }
-    }
-
-    /// Makes the process exit after too many failures to open a session, if this is configured.
-    fn give_up_on_ensemble(&mut self) {
-        let failed = self.failed_sessions;
-        if self.session_tries.is_some_and(|tries| failed >= tries.max(1)) {
-            let attempts = counted(failed, "attempt");
-            let text = format!("cannot open a ZooKeeper session; giving up after {attempts}");
-            self.ended = Some(ControllerExit { code: 1, text });
         }
     }
 
@@ -521,9 +501,6 @@ pub struct EventLoopParts {
     pub health: mpsc::Receiver<HealthReport>,
     /// The pause that was in effect when this process started, if any.
     pub paused: Option<Pause>,
-    /// The number of consecutive failures to open a session after which the controller exits, as
-    /// Hadoop's ZKFC does. With `None`, the controller keeps trying.
-    pub session_tries: Option<u32>,
 }
 
 /// The exit status of a controller.

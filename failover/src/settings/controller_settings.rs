@@ -46,10 +46,6 @@ pub struct ControllerSettings {
     pub transitions: TransitionSettings,
     /// `dfs.cluster.administrators`: who may request failovers, besides the controller's own user.
     pub administrators: String,
-    /// Whether the process exits if ZooKeeper stays unreachable.
-    pub exit_without_zookeeper: bool,
-    /// Whether `-formatZK` sets the ACL of all ancestors, as Hadoop's ZKFC does.
-    pub format_ancestor_acls: bool,
     /// The effective configuration of the local NameNode.
     pub conf: Configuration,
     /// The JournalNodes; `None` if the edits are shared in another way.
@@ -162,8 +158,6 @@ impl ControllerSettings {
             transitions,
             // Hadoop's default is a single space, which means no user.
             administrators: promoted.string(ADMINISTRATORS)?.unwrap_or_default(),
-            exit_without_zookeeper: promoted.boolean_or(keys::EXIT_WITHOUT_ZOOKEEPER, false)?,
-            format_ancestor_acls: promoted.boolean_or(keys::FORMAT_ANCESTOR_ACLS, false)?,
             conf: promoted,
             local,
         })

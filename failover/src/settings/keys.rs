@@ -65,11 +65,6 @@ pub const STATUS_HTTP_ADDRESS: &str = "dfs.ha.zkfc.rs.http-address";
 /// The interval at which the controller tests whether it could fence the other NameNodes; 0
 /// disables the tests.
 pub(super) const FENCING_TEST_INTERVAL: &str = "dfs.ha.zkfc.rs.fencing.test-interval";
-/// Whether the process exits if ZooKeeper stays unreachable, as Hadoop's ZKFC does. By default it
-/// stays out of the election and waits.
-pub(super) const EXIT_WITHOUT_ZOOKEEPER: &str = "dfs.ha.zkfc.rs.exit-without-zookeeper";
-/// Whether `-formatZK` also sets the ACL of ancestor znodes that it did not create.
-pub(super) const FORMAT_ANCESTOR_ACLS: &str = "dfs.ha.zkfc.rs.format.set-ancestor-acls";
 /// The timeout for connecting to the old active NameNode before the fencing methods run.
 pub(crate) const GRACEFUL_CONNECT_TIMEOUT: &str =
     "dfs.ha.zkfc.rs.fencing.graceful-connect-timeout.ms";

@@ -4,7 +4,6 @@ use tracing::{info, warn};
 
 use super::znodes::ElectionPaths;
 use super::{Client, CreateMode, ZooKeeperSession};
-use crate::settings::ControllerSettings;
 use crate::zookeeper::{AclEntry, LockError, LockOwner, redact_acl};
 
 /// A session for `-formatZK`, which prepares ZooKeeper for an election or clears an old one.
@@ -12,23 +11,6 @@ use crate::zookeeper::{AclEntry, LockError, LockOwner, redact_acl};
 pub struct Administration {
     session: ZooKeeperSession,
     tries: u32,
-}
-
-/// The policy for the ACLs of ancestor znodes that already exist.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum AncestorAcls {
-    /// The ACLs are left unchanged, because other applications may have znodes below these
-    /// ancestors. The exception is `ha.zookeeper.parent-znode`, if every client can write to that
-    /// znode although the configured ACL forbids that.
-    Keep,
-    /// The ACLs are replaced by the configured ACL, as Hadoop's ZKFC does.
-    Set,
-}
-
-impl AncestorAcls {
-    pub(crate) fn configured(settings: &ControllerSettings) -> Self {
-        if settings.format_ancestor_acls { Self::Set } else { Self::Keep }
-    }
 }
 
 impl Administration {
@@ -68,11 +50,11 @@ impl Administration {
     }
 
     /// Creates the znode of the nameservice and its missing ancestors.
-    pub async fn create(&self, ancestors: AncestorAcls) -> Result<(), LockError> {
+    pub async fn create(&self) -> Result<(), LockError> {
         for path in self.paths().components() {
             match self.retrying(|| self.create_empty(path)).await {
                 Ok(()) => info!("created {path} in ZooKeeper"),
-                Err(LockError::NodeExists) => self.found(path, ancestors).await?,
+                Err(LockError::NodeExists) => self.found(path).await?,
                 // The ancestors in `path` were created earlier, so the missing znode is the chroot.
                 Err(LockError::NoNode) => return Err(without_root(path, self.client().root())),
                 Err(error) => return Err(at(path, "create", error)),
@@ -86,9 +68,12 @@ impl Administration {
         self.session.close().await;
     }
 
-    /// Handles a znode that already exists.
-    async fn found(&self, path: &str, ancestors: AncestorAcls) -> Result<(), LockError> {
-        let is_ours = path == self.paths().parent || ancestors == AncestorAcls::Set;
+    /// Handles a znode that already exists. Unlike Hadoop's ZKFC, this keeps the ACL of an
+    /// ancestor, because other applications may have znodes below that ancestor. The exception is
+    /// `ha.zookeeper.parent-znode`, if every client can write to that znode although the configured
+    /// ACL forbids that.
+    async fn found(&self, path: &str) -> Result<(), LockError> {
+        let is_ours = path == self.paths().parent;
         let fixed = self.retrying(|| self.fix_acl(path, is_ours)).await;
         match fixed {
             Err(LockError::NoAuth) if !is_ours => {

@@ -32,7 +32,7 @@ use crate::settings::{StartFailure, ZooKeeperSettings};
 
 pub use crate::election::{Breadcrumb, LockError, SessionEvent, SessionId};
 pub use crate::settings::acl::{AclEntry, AuthEntry, BadAcl, BadAuth};
-pub use administration::{Administration, AncestorAcls};
+pub use administration::Administration;
 pub use client::{Client, CreateMode, Operation, Stat};
 pub use session::{LockOwner, ZooKeeperSession};
 pub(crate) use session::{confirm_session, with_retries};

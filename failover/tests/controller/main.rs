@@ -119,7 +119,6 @@ impl World {
             namenodes: NameNodes::new(settings, options),
             health,
             paused: None,
-            session_tries: None,
         };
         let monitor = tokio::spawn(monitor.run());
         let running = tokio::spawn(EventLoop::new(parts, mailbox).run(|| {}));

@@ -23,5 +23,4 @@ pub use authentication::{
 };
 pub use requestors::Requestors;
 pub use server::{HttpListener, HttpServer};
-pub(crate) use site::shows_text_attributes;
 pub use site::{Access, HttpOptions, Site};

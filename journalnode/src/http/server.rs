@@ -101,7 +101,6 @@ impl HttpServer {
         let blocking = site.node.blocking();
         let spnego = watch_spnego(Arc::clone(&site));
         let router = router::router(Arc::new(Shared {
-            shows_text_attributes: super::site::shows_text_attributes(&site.conf).unwrap_or(false),
             site,
             options: options.clone(),
             address: first.address(),

@@ -50,7 +50,6 @@ pub struct Site {
 pub(super) struct Shared {
     pub(super) site: Arc<Site>,
     pub(super) options: HttpOptions,
-    pub(super) shows_text_attributes: bool,
     /// The address that is advertised to peers.
     pub(super) address: SocketAddr,
     pub(super) transfers: Arc<TransferLimits>,
@@ -132,11 +131,6 @@ impl HttpOptions {
             extra_headers: extra_headers(conf),
         })
     }
-}
-
-/// Whether `/jmx` shows the text attributes that Hadoop's beans do not have.
-pub(crate) fn shows_text_attributes(conf: &Configuration) -> Result<bool, ConfError> {
-    conf.defaulting(|conf| conf.boolean_or("dfs.journalnode.jmx.text-attributes", false))
 }
 
 fn positive(conf: &Configuration, key: &str, default: i32) -> Result<usize, ConfError> {

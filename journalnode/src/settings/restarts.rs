@@ -56,7 +56,7 @@ mod tests {
     use test_support::manual::defaults::{DefaultsCheck, Pairs, Zero};
 
     use super::*;
-    use crate::http::{HttpOptions, shows_text_attributes};
+    use crate::http::HttpOptions;
     use crate::settings::access::admits_known_callers;
     use crate::settings::{Settings, keys};
 
@@ -67,8 +67,7 @@ mod tests {
         let Settings { journals, sync, scrub, index, inspect, .. } = &settings;
         let settings = (&settings.restart, admits_known_callers(&conf)?);
         let web = (HttpOptions::from_conf(&conf)?, pem_identity(&conf)?, pem_authorities(&conf)?);
-        let jmx = shows_text_attributes(&conf)?;
-        Ok(format!("{:?}", (&settings, journals, sync, scrub, index, inspect, web, jmx)))
+        Ok(format!("{:?}", (&settings, journals, sync, scrub, index, inspect, web)))
     }
 
     #[test]

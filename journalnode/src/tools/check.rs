@@ -32,7 +32,7 @@ use rustix::fs::{Access, statvfs};
 
 use super::verify::journals;
 use crate::daemon::StartError;
-use crate::http::{HttpOptions, shows_text_attributes};
+use crate::http::HttpOptions;
 use crate::inspect::{InspectAddress, InspectOptions};
 use crate::node::{DirectoryError, check_edits_directory};
 use crate::settings::{
@@ -287,7 +287,6 @@ fn check_rules(
     check_sasl_whitelist(conf, RpcService::Journal);
     introduced(conf, &settings.credentials, login)?;
     HttpOptions::from_conf(conf)?;
-    shows_text_attributes(conf)?;
     let groups = CachedGroups::from_configuration(conf, Arc::new(SystemGroups))?;
     ServiceLevel::from_conf(conf, Arc::new(groups))?;
     Ok(())

@@ -10,13 +10,12 @@ use super::support::ConfigDir;
 use super::support::quorum::{ALL, Quorum};
 
 const HADOOP_BEANS: &str = include_str!("../golden/jn-jmx-hadoop-beans.json");
-const TEXT: (&str, &str) = ("dfs.journalnode.jmx.text-attributes", "true");
 const SHARED_FILE: &str = "hadoop-metrics2.properties";
 const DAEMON_FILE: &str = "hadoop-metrics2-journalnode.properties";
 const SINK: &str = "journalnode.sink.a.class=C\n";
 
-fn written_quorum(settings: &[(&str, &str)]) -> Quorum {
-    let mut quorum = Quorum::formatted(settings);
+fn written_quorum() -> Quorum {
+    let mut quorum = Quorum::formatted(&[]);
     quorum.start_segment(&ALL, 1);
     quorum.write(&ALL, 1, 1, 1);
     quorum
@@ -43,14 +42,15 @@ fn added_non_numbers(quorum: &Quorum, query: &str, headers: &str) -> Vec<String>
 }
 
 #[test]
-fn the_text_attributes_can_be_turned_on() {
-    let added = added_non_numbers(&written_quorum(&[TEXT]), "", "");
+fn the_tools_of_the_latest_release_get_the_text_attributes() {
+    let query = "?qry=Hadoop:service=JournalNode,name=Journal*";
+    let added = added_non_numbers(&written_quorum(), query, "");
     assert_eq!(added, ["IndexState", "LastWriter", "OutOfService", "Standing"]);
 }
 
 #[test]
-fn by_default_an_exporter_sees_only_additional_numbers() {
-    let quorum = written_quorum(&[]);
+fn an_exporter_sees_only_additional_numbers() {
+    let quorum = written_quorum();
     for (query, headers) in [
         ("", ""),
         ("?qry=Hadoop:service=JournalNode,name=Journal-*", ""),
@@ -62,7 +62,7 @@ fn by_default_an_exporter_sees_only_additional_numbers() {
 
 #[test]
 fn without_text_attributes_status_is_still_complete() {
-    let quorum = written_quorum(&[]);
+    let quorum = written_quorum();
     let ran = tool(["status", "-D", &quorum.uri(), "--json"]);
     assert_eq!(ran.status, 0, "{ran:?}");
     let node = ran.json()["quorums"][0]["nodes"][0].take();

@@ -48,8 +48,7 @@ pub const OF_CONTROLLERS: [&str; 5] = [
 ];
 
 /// The keys that exist only in `zkfc-rs`. Each can have a separate value for each controller.
-pub const OF_ZKFC_RS: [&str; 19] = [
-    "dfs.ha.zkfc.rs.exit-without-zookeeper",
+pub const OF_ZKFC_RS: [&str; 17] = [
     "dfs.ha.zkfc.rs.fencing.graceful-connect-timeout.ms",
     "dfs.ha.zkfc.rs.fencing.shell.comma",
     "dfs.ha.zkfc.rs.fencing.shell.export-secrets",
@@ -60,7 +59,6 @@ pub const OF_ZKFC_RS: [&str; 19] = [
     "dfs.ha.zkfc.rs.fencing.ssh.known-hosts",
     "dfs.ha.zkfc.rs.fencing.ssh.known-hosts-file",
     "dfs.ha.zkfc.rs.fencing.test-interval",
-    "dfs.ha.zkfc.rs.format.set-ancestor-acls",
     "dfs.ha.zkfc.rs.http-address",
     "dfs.ha.zkfc.rs.run-dir",
     "dfs.ha.zkfc.rs.self-fencing",
@@ -69,6 +67,9 @@ pub const OF_ZKFC_RS: [&str; 19] = [
     "dfs.ha.zkfc.rs.zookeeper.kerberos",
     "dfs.ha.zkfc.rs.zookeeper.principal",
 ];
+
+/// The prefix of [`OF_ZKFC_RS`]. No other program reads a key with this prefix.
+const ZKFC_RS_PREFIX: &str = "dfs.ha.zkfc.rs.";
 
 /// The keys that take only the suffix of a nameservice.
 const OF_NAMESERVICES: [&str; 3] =
@@ -120,20 +121,20 @@ pub fn is_overridden(conf: &Configuration, key: &str, suffixed: &str) -> bool {
     OF_ZKFC_RS.contains(&key) && is_option(key) && !is_option(suffixed)
 }
 
-/// A key that is set with a suffix that has no effect.
+/// A key that is set, but has no effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct IneffectiveSuffix {
+pub struct IneffectiveKey {
     /// The key with its suffix.
     pub key: String,
-    /// Where the key is set, and why the suffix has no effect.
+    /// Where the key is set, and why it has no effect.
     pub message: String,
     /// How to correct the key.
     pub remedy: String,
 }
 
-/// Returns the keys whose suffix has no effect. Call this after reading all settings, because every
-/// key that has been read counts as known.
-pub fn ineffective_suffixes(conf: &Configuration) -> Vec<IneffectiveSuffix> {
+/// Returns the keys whose suffix has no effect, and the unknown keys with the prefix of `zkfc-rs`.
+/// Call this after reading all settings, because every key that has been read counts as known.
+pub fn ineffective_keys(conf: &Configuration) -> Vec<IneffectiveKey> {
     let conf = conf.base();
     let suffixes = configured_suffixes(conf);
     // A key can take effect through a variable, as in `${KEY.${dfs.nameservice.id}}`.
@@ -142,10 +143,17 @@ pub fn ineffective_suffixes(conf: &Configuration) -> Vec<IneffectiveSuffix> {
         conf.written().any(|(_, value)| uses.iter().any(|text| value.contains(text)))
     };
     let examine = |key: &str| {
-        let (plain, suffix) = split(conf, key, &suffixes)?;
-        let (reason, remedy) = objection(conf, plain, suffix, &suffixes)?;
+        let parts = split(conf, key, &suffixes);
+        let plain = parts.map_or(key, |(plain, _)| plain);
+        let (reason, remedy) = if key.starts_with(ZKFC_RS_PREFIX) && !OF_ZKFC_RS.contains(&plain) {
+            let reason = "which has no effect, because this version of zkfc-rs has no such key";
+            let remedy = "remove the key, or look up its name in docs/reference/configuration.md";
+            (reason.to_owned(), remedy.to_owned())
+        } else {
+            objection(conf, plain, parts?.1, &suffixes)?
+        };
         let message = format!("{} sets {key}, {reason}", conf.place(key));
-        let found = IneffectiveSuffix { key: key.to_owned(), message, remedy };
+        let found = IneffectiveKey { key: key.to_owned(), message, remedy };
         (!is_variable(key, plain)).then_some(found)
     };
     conf.written().filter_map(|(key, _)| examine(key)).collect()
@@ -248,7 +256,7 @@ mod tests {
     }
 
     fn messages(conf: &Configuration) -> String {
-        ineffective_suffixes(conf).into_iter().map(|found| found.message).collect()
+        ineffective_keys(conf).into_iter().map(|found| found.message).collect()
     }
 
     #[test]
@@ -285,6 +293,19 @@ mod tests {
                 assert!(found.ends_with(&format!(" {key} takes no suffix")), "{suffix}: {found}");
             }
         }
+    }
+
+    #[test]
+    fn an_unknown_key_of_zkfc_rs_is_reported_as_unknown_with_any_suffix() {
+        for name in ["exit-without-zookeeper", "format.set-ancestor-acls", "self-fencing2", "ns1"] {
+            for suffix in ["", ".ns1", ".ns1.nn1", ".nn1", ".ns9"] {
+                let found = messages(&conf(&format!("{ZKFC_RS_PREFIX}{name}{suffix}")));
+                assert!(found.ends_with("has no such key"), "{name}{suffix}: {found}");
+            }
+        }
+        let mut variable = conf("dfs.ha.zkfc.rs.on");
+        variable.set(SELF_FENCING, "${dfs.ha.zkfc.rs.on}", "hdfs-site.xml");
+        assert_eq!(messages(&variable), "");
     }
 
     #[test]

@@ -65,7 +65,7 @@ fn fc_011_format_keeps_the_znodes_of_other_applications() {
 }
 
 #[test]
-fn fc_010_the_acl_of_shared_ancestors_changes_only_on_demand() {
+fn fc_010_the_acl_of_a_shared_ancestor_is_kept() {
     with_server("failover-format-acl", async |server| {
         let zookeeper = client(server.address()).await?;
         let theirs = AclEntry::parse_list("world:anyone:rc,ip:127.0.0.1:r")?;
@@ -100,24 +100,6 @@ fn fc_010_format_closes_an_open_parent_znode() {
             row["what"] == "/apps/ha" && row["found"].to_string().contains("any client")
         });
         ensure!(is_reported, "{report:#}");
-        Ok(())
-    });
-}
-
-#[test]
-fn fc_010_format_can_set_ancestor_acls_like_hadoop() {
-    with_server("failover-format-acl-java", async |server| {
-        let zookeeper = client(server.address()).await?;
-        zookeeper.create("/hadoop-ha", b"", &world(), CreateMode::Persistent).await?;
-        let keys = [
-            ("ha.zookeeper.acl", ACL),
-            ("ha.zookeeper.auth", AUTH),
-            ("dfs.ha.zkfc.rs.format.set-ancestor-acls", "true"),
-        ];
-        Zkfc::of_nn1(server.address(), &keys)?.stderr(0, &["-formatZK"], "").await?;
-        let zookeeper = authenticated_client(server.address(), AUTH).await?;
-        let (acl, _) = zookeeper.get_acl("/hadoop-ha").await?;
-        ensure!(acl.len() == 1 && acl[0].scheme == "digest", "{acl:?}");
         Ok(())
     });
 }

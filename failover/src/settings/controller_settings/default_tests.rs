@@ -109,7 +109,7 @@ fn each_key_that_hadoop_lacks_takes_the_suffixes_of_the_local_namenode() {
             "principal" => (&login, "other"),
             "keep-login" | "export-secrets" => (&[], "false"),
             "kerberos" => (&KERBEROS, "true"),
-            "self-fencing" | "exit-without-zookeeper" | "set-ancestor-acls" => (&[], "true"),
+            "self-fencing" => (&[], "true"),
             _ => (&[], "77777"),
         };
         let with = |values: Pairs<'_>| {

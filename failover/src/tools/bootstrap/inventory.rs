@@ -12,9 +12,7 @@ use super::plan::{FormatLock, Journals};
 use crate::monitor::cluster::TOOL_REQUEST_TIMEOUT;
 use crate::namenode::{CallOptions, NameNode, rpc_target};
 use crate::settings::ControllerSettings;
-use crate::zookeeper::{
-    AncestorAcls, ElectionPaths, LockError, Znodes, ZooKeeperLock, ZooKeeperSession,
-};
+use crate::zookeeper::{ElectionPaths, LockError, Znodes, ZooKeeperLock, ZooKeeperSession};
 
 /// The content of the format lock once formatting is complete. Until then, the lock contains the
 /// holder's ID.
@@ -64,7 +62,7 @@ impl Survey<'_> {
                 };
             }
             let administration = self.zookeeper.administer().await?;
-            let created = administration.create(AncestorAcls::configured(self.settings)).await;
+            let created = administration.create().await;
             administration.close().await;
             created?;
         }

@@ -30,9 +30,8 @@ pub(super) async fn jmx(
     headers: HeaderMap,
 ) -> Response<Body> {
     let query = Query::parse(uri.query());
-    let shows_text = shared.shows_text_attributes || is_from_cluster_poller(&uri, &headers);
     let mut beans = journal_beans::all(shared).await;
-    if !shows_text {
+    if !is_from_cluster_poller(&uri, &headers) {
         beans.iter_mut().for_each(Bean::make_additions_numeric);
     }
     let answer = answer(&query, &beans);

@@ -4,7 +4,7 @@ use hadoop_conf::Configuration;
 use hadoop_conf::keys::{
     HTTP_AUTHENTICATION_KERBEROS_ENDPOINT_WHITELIST as WHITELIST, HTTP_AUTHENTICATION_TYPE,
 };
-use hadoop_conf::suffixes::ineffective_suffixes;
+use hadoop_conf::suffixes::{IneffectiveKey, ineffective_keys};
 use hadoop_security::{GROUP_MAPPING, is_accepted_by_hadoop, whitelist_entry_for};
 
 use super::finding::Finding;
@@ -19,9 +19,9 @@ const HADOOP_AREA: &str = "Hadoop";
 /// A group mapping that the daemons can run.
 const SYSTEM_MAPPING: &str = "org.apache.hadoop.security.ShellBasedUnixGroupsMapping";
 
-/// Returns a finding for the directory, and one for each deprecated, ignored or misspelled key and
-/// each suffix without an effect. Only keys that have been read are considered, so call this
-/// after reading all settings.
+/// Returns a finding for the directory, and one for each deprecated, ignored, misspelled or
+/// unknown key and each suffix without an effect. Only keys that have been read are considered, so
+/// call this after reading all settings.
 pub fn check(conf: &Configuration) -> Vec<Finding> {
     let warnings = conf.warnings().iter().map(|warning| {
         Finding::doubtful(
@@ -58,10 +58,16 @@ pub fn check(conf: &Configuration) -> Vec<Finding> {
             false => Finding::doubtful(AREA, setting.key, setting.message, remedy),
         }
     });
-    let suffixes = ineffective_suffixes(conf).into_iter();
-    let suffixes = suffixes.map(|it| Finding::doubtful(AREA, it.key, it.message, it.remedy));
     let first = rejected_whitelist_entries(conf).into_iter().chain([directory(conf)]);
-    first.chain(warnings).chain(unusable).chain(misspellings).chain(suffixes).collect()
+    let mut findings: Vec<_> = first.chain(warnings).chain(unusable).chain(misspellings).collect();
+    for IneffectiveKey { key, message, remedy } in ineffective_keys(conf) {
+        let finding = Finding::doubtful(AREA, key, message, remedy);
+        // An earlier finding has more specific advice, such as the correct spelling.
+        if findings.iter().all(|earlier| earlier.subject != finding.subject) {
+            findings.push(finding);
+        }
+    }
+    findings
 }
 
 /// Reports the whitelist entries that keep Hadoop's daemons from starting.
@@ -108,6 +114,33 @@ fn directory(conf: &Configuration) -> Finding {
         None => {
             let remedy = "specify the directory with --config or HADOOP_CONF_DIR";
             Finding::doubtful(AREA, SUBJECT, "not found; using the built-in defaults", remedy)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hadoop_conf::{Environment, GenericOptions};
+
+    use super::*;
+    use crate::checks::finding::Verdict;
+
+    /// A bad finding would prevent the reload of a controller.
+    #[test]
+    fn an_unknown_key_of_zkfc_rs_gets_one_warning() {
+        for (key, expected) in [
+            ("dfs.ha.zkfc.rs.exit-without-zookeeper", "no such key"),
+            ("dfs.ha.zkfc.rs.format.set-ancestor-acls.ns", "no such key"),
+            ("dfs.ha.zkfc.rs.self-fencng", "did you mean"),
+        ] {
+            let options = ["-Ddfs.nameservices=ns".to_owned(), format!("-D{key}=true")];
+            let conf = GenericOptions::parse(options).unwrap().read(Environment::empty()).unwrap();
+            conf.raw("dfs.ha.zkfc.rs.self-fencing");
+            let mut findings = check(&conf);
+            findings.retain(|finding| finding.subject == key);
+            let [finding] = &findings[..] else { panic!("{key}: {findings:?}") };
+            assert_eq!(finding.verdict, Verdict::Doubtful);
+            assert!(finding.found.contains(expected), "{finding:?}");
         }
     }
 }

@@ -4,7 +4,6 @@ use failover::zookeeper::ledger::Outcome;
 
 use super::*;
 use crate::ha::kernel::Freeze;
-use crate::ha::record;
 use crate::ha::topology::PARENT_ZNODE;
 
 #[test]
@@ -53,7 +52,7 @@ async fn rejoin_without_zookeeper(world: &World, node: &ControllerProcess) {
 
 #[test]
 #[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
-fn controller_waits_for_an_unreachable_ensemble() {
+fn fc_019_controller_waits_for_an_unreachable_ensemble() {
     scenario(async |world| {
         let node = world.run_until(NN1, "ACTIVE").await;
         world.ensemble.set_quorum(false);
@@ -69,19 +68,6 @@ fn controller_waits_for_an_unreachable_ensemble() {
         sleep(Duration::from_secs(60)).await;
         world.ensemble.set_quorum(true);
         node.is("ACTIVE").await;
-    });
-}
-
-#[test]
-#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
-fn fc_019_controller_exits_without_zookeeper_if_configured_to() {
-    scenario(async |world| {
-        let world = world.set("dfs.ha.zkfc.rs.exit-without-zookeeper", true);
-        let node = world.run_until(NN1, "ACTIVE").await;
-        rejoin_without_zookeeper(&world, &node).await;
-        assert_eq!(node.exit_status().await, 1);
-        assert!(record::with(|record| record.trace.concat()).contains("after 3 attempts"));
-        assert!(world.nn1.is_active());
     });
 }
 
