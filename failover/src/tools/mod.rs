@@ -30,7 +30,8 @@ pub mod cluster {
     #[cfg(test)]
     pub(super) use crate::monitor::cluster::tests;
     pub use crate::monitor::cluster::{
-        ElectionView, Member, MemberFault, Members, NodeRecord, Role, Version, servers_of,
+        ElectionView, Member, MemberFault, Members, Membership, NodeRecord, Role, Version, Voters,
+        servers_of,
     };
 }
 

@@ -296,7 +296,10 @@ fn controllers(info: &NameserviceInfo) -> Option<String> {
 }
 
 fn members(members: &Members) -> String {
-    let seen = members.seen.iter().map(|member| format!("{} {}", member.address, member.word()));
+    let seen = members.seen.iter().map(|member| {
+        let note = if members.is_removed(member) { " without a vote" } else { "" };
+        format!("{} {}{note}", member.address, member.word())
+    });
     format!(
         "  ZooKeeper   {}; {} of {} voters serving, {} needed",
         seen.collect::<Vec<_>>().join(", "),
@@ -334,7 +337,7 @@ fn nameservice(NameserviceSnapshot { info, election, members }: &NameserviceSnap
         "election": election.as_ref().ok().map(election_json),
         "election_error": election.as_ref().err(),
         "zookeeper": {
-            "servers": members.seen.iter().map(member).collect::<Vec<_>>(),
+            "servers": members.seen.iter().map(|it| member(members, it)).collect::<Vec<_>>(),
             "voters": members.voters(),
             "voters_up": members.voters_up(),
             "majority": members.majority(),
@@ -393,10 +396,11 @@ fn named(view: &NodeRecord) -> Value {
     })
 }
 
-fn member(member: &Member) -> Value {
+fn member(members: &Members, member: &Member) -> Value {
     json!({
         "address": member.address.to_string(),
         "role": member.word(),
+        "has_vote": member.role.is_ok().then(|| members.has_vote(member)),
         "version": member.version.as_ref().map(|version| &version.0),
         "error": member.role.as_ref().err().map(ToString::to_string),
     })

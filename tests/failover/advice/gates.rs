@@ -101,6 +101,15 @@ fn only_the_voters_of_a_simple_majority_count() {
         ensure!(verdict["ok_to_stop"] == false, "{verdict}");
         ensure!(verdict["problems"].to_string().contains("gives it no vote"), "{verdict}");
         ensure!(role(console, removed, "zookeeper")?["ok_to_stop"] == true);
+        let printed = console.shell("client", "zkfc-rs status || true; zkfc-rs doctor || true")?;
+        for text in [
+            &format!("{removed}:2181 follower without a vote"),
+            "2 of 2 voters serving",
+            "Losing one more ZooKeeper server",
+            "gives the server no vote",
+        ] {
+            ensure!(printed.contains(text), "no {text:?} in {printed}");
+        }
         Ok(())
     });
 }

@@ -7,6 +7,7 @@ mod name_directories;
 #[cfg(test)]
 pub(crate) mod tests;
 mod view;
+mod voters;
 
 use std::io;
 use std::io::ErrorKind::{BrokenPipe, ConnectionReset};
@@ -26,8 +27,10 @@ use crate::zookeeper::{AclEntry, Ensemble, LockError, Znodes, ZooKeeperLock, Zoo
 pub(crate) use fence_test::{TargetCheck, check_fencing, check_target, fencing_targets};
 pub(crate) use local_host::LocalHost;
 pub(crate) use name_directories::NameDirectories;
+pub(crate) use view::NameserviceSnapshot;
 pub use view::{ElectionView, Member, MemberFault, Members, NodeRecord, Role, Version, servers_of};
-pub(crate) use view::{NameserviceSnapshot, count};
+pub(crate) use voters::MembershipQueries;
+pub use voters::{Membership, Voters};
 
 /// The timeout for each request that a tool sends.
 pub(crate) const TOOL_REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -156,5 +159,5 @@ async fn query_with_command(
         Ok(answer) => (role_of(&answer), answer),
         Err(why) => (Err(MemberFault::Unreachable(why)), String::new()),
     };
-    (Member { address: address.clone(), role, version }, answer)
+    (Member { version, ..Member::new(address.clone(), role) }, answer)
 }

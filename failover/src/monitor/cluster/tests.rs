@@ -40,7 +40,7 @@ fn nn1_in(session: Option<SessionId>) -> NodeRecord {
 
 fn member(host: &str, role: Result<Role, MemberFault>) -> Member {
     let version = Some(Version("3.8.4".to_owned()));
-    Member { address: at(host, 2181), role, version }
+    Member { version, ..Member::new(at(host, 2181), role) }
 }
 
 /// Returns a healthy nameservice with nn1 active.
@@ -75,7 +75,7 @@ pub(crate) fn healthy() -> NameserviceSnapshot {
                 member("node3", Ok(Role::Follower)),
                 member("nn01", Ok(Role::Observer)),
             ],
-            voters_and_observers: Some((3, 1)),
+            reported_voters: Some(3),
         },
     }
 }

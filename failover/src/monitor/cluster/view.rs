@@ -2,7 +2,9 @@ use std::time::Duration;
 
 use hadoop_conf::{HostPort, majority};
 use hadoop_health::model::{NameserviceInfo, PollError, PollErrorKind};
+use itertools::Itertools;
 
+use super::voters::{Membership, Voters};
 use crate::settings::{ZOOKEEPER_PORT, parse_server};
 use crate::types::ActiveNode;
 use crate::zookeeper::ledger::{Confirmation, FailoverRecord, Pause};
@@ -90,42 +92,59 @@ impl NodeRecord {
     }
 }
 
-/// The configured servers of an ensemble, and its number of voters.
+/// The configured servers of an ensemble, and its voters.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Members {
     /// The servers, in the order of `ha.zookeeper.quorum`.
     pub seen: Vec<Member>,
-    /// The numbers of voters and observers, if the ensemble reports them.
-    pub voters_and_observers: Option<(usize, usize)>,
+    /// The number of voters, if the session that has read the election reports it.
+    pub reported_voters: Option<usize>,
 }
 
 impl Members {
     /// Returns the number of voting servers that respond.
     pub fn voters_up(&self) -> usize {
-        let roles = self.seen.iter().filter_map(|member| member.role.as_ref().ok());
-        roles.filter(|role| role.has_vote()).count()
+        let voting = self.seen.iter().filter(|member| self.has_vote(member));
+        // Two addresses may lead to one server.
+        voting.unique_by(|member| member.identity().map(|it| it.id).ok_or(&member.address)).count()
     }
 
     /// Returns the number of voting servers, which excludes observers. A server that does not
     /// respond counts as a voter unless the ensemble reports otherwise.
     pub fn voters(&self) -> usize {
-        let has_no_vote =
-            |member: &&Member| member.role.as_ref().is_ok_and(|role| !role.has_vote());
+        let has_no_vote = |member: &&Member| member.role.is_ok() && !self.has_vote(member);
         let assumed = self.seen.len() - self.seen.iter().filter(has_no_vote).count();
-        self.voters_and_observers.map_or(assumed, |(voters, _)| voters)
+        let published = self.published_voters().map(Voters::count).max();
+        self.reported_voters.or(published).unwrap_or(assumed)
     }
 
     /// Returns the number of servers needed for a majority.
     pub fn majority(&self) -> usize {
         majority(self.voters())
     }
-}
 
-/// Counts participants and observers in the configuration that the ensemble reports.
-pub(crate) fn count(config: &str) -> Option<(usize, usize)> {
-    let servers: Vec<_> = config.lines().filter(|line| line.starts_with("server.")).collect();
-    let observers = servers.iter().filter(|line| line.contains(":observer")).count();
-    (!servers.is_empty()).then(|| (servers.len() - observers, observers))
+    /// Whether a server is serving, and counts towards the quorum.
+    pub(crate) fn has_vote(&self, member: &Member) -> bool {
+        member.claims_vote() && !self.is_removed(member)
+    }
+
+    /// Whether a server claims a vote, although no published configuration gives it one.
+    pub(crate) fn is_removed(&self, member: &Member) -> bool {
+        let is_left_out = |server: &Membership| {
+            server.voters.is_some() && !self.published_voters().any(|it| it.include(server))
+        };
+        member.claims_vote() && !self.has_old_voter() && member.identity().is_some_and(is_left_out)
+    }
+
+    /// Whether a leader or a follower was not queried for its membership, as with ZooKeeper 3.4.
+    /// `reconfig` needs a newer release on all voters, so none was removed while 3.4 still serves.
+    pub(crate) fn has_old_voter(&self) -> bool {
+        self.seen.iter().any(|member| member.is_in_ensemble() && member.membership.is_none())
+    }
+
+    fn published_voters(&self) -> impl Iterator<Item = &Voters> {
+        self.seen.iter().filter_map(|member| member.identity()?.voters.as_ref())
+    }
 }
 
 /// Returns the servers in `ha.zookeeper.quorum`, without the chroot path.
@@ -147,6 +166,9 @@ pub struct Member {
     pub role: Result<Role, MemberFault>,
     /// The server's version, if reported.
     pub version: Option<Version>,
+    /// The server's membership, or the reason why that is unknown. Only the tools query it, and only
+    /// from a server that publishes a configuration.
+    pub membership: Option<Result<Membership, String>>,
 }
 
 /// A release of ZooKeeper, such as 3.8.4.
@@ -156,6 +178,9 @@ pub struct Version(pub String);
 /// The oldest release that supports transactions and SASL authentication, which the controller
 /// needs.
 const OLDEST: [u32; 2] = [3, 4];
+
+/// The first release that publishes its configuration.
+const FIRST_WITH_CONFIG: [u32; 2] = [3, 5];
 
 /// The role of a ZooKeeper server.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -191,16 +216,12 @@ pub enum MemberFault {
     /// The server was not queried, because the client's credentials cannot be used.
     #[error("not queried: {0}")]
     NotAsked(String),
+    /// The server has data of its own, and does not vote with the other servers.
+    #[error("the server runs standalone, although several servers are configured")]
+    Standalone,
     /// The server sent an unexpected response.
     #[error("unexpected response {0:?}")]
     Odd(String),
-}
-
-impl MemberFault {
-    /// The fault of a server that runs standalone next to other servers.
-    pub(crate) fn stray() -> Self {
-        Self::Odd("Mode: standalone".to_owned())
-    }
 }
 
 impl Role {
@@ -214,11 +235,6 @@ impl Role {
             Self::Other(word) => word,
         }
     }
-
-    /// Whether a server in this role counts towards the quorum.
-    pub(crate) fn has_vote(&self) -> bool {
-        matches!(self, Self::Leader | Self::Follower | Self::Standalone)
-    }
 }
 
 impl Version {
@@ -231,21 +247,49 @@ impl Version {
 
     /// Whether the controller supports this release.
     pub fn is_known(&self) -> bool {
+        self.is_at_least(OLDEST)
+    }
+
+    fn is_at_least(&self, release: [u32; 2]) -> bool {
         let numbers = self.0.split('.').map_while(|number| number.parse().ok());
-        numbers.take(2).collect::<Vec<u32>>() >= OLDEST.to_vec()
+        numbers.take(2).collect::<Vec<u32>>() >= release.to_vec()
     }
 }
 
 impl Member {
+    /// Creates the state of a server whose membership has not been queried.
+    pub(crate) fn new(address: HostPort, role: Result<Role, MemberFault>) -> Self {
+        Self { address, role, version: None, membership: None }
+    }
+
+    /// Returns the server's membership, if it is known.
+    pub(crate) fn identity(&self) -> Option<&Membership> {
+        self.membership.as_ref()?.as_ref().ok()
+    }
+
+    /// Whether the server reports a role that counts towards the quorum.
+    pub(crate) fn claims_vote(&self) -> bool {
+        self.is_in_ensemble() || self.role == Ok(Role::Standalone)
+    }
+
+    /// Whether the server reports that it is a leader or a follower.
+    pub(crate) fn is_in_ensemble(&self) -> bool {
+        matches!(self.role, Ok(Role::Leader | Role::Follower))
+    }
+
+    /// Whether the server can be queried for `/zookeeper/config`.
+    pub(crate) fn publishes_config(&self) -> bool {
+        self.role.as_ref().is_ok_and(|role| *role != Role::Standalone)
+            && self.version.as_ref().is_none_or(|version| version.is_at_least(FIRST_WITH_CONFIG))
+    }
+
     /// Returns the role or the fault in one word.
     pub fn word(&self) -> &str {
         match &self.role {
             Ok(role) => role.word(),
             Err(MemberFault::Unreachable(_)) => "unreachable",
             Err(MemberFault::NotServing) => "not serving",
-            Err(MemberFault::Disabled | MemberFault::NotAsked(_) | MemberFault::Odd(_)) => {
-                "unknown"
-            }
+            Err(_) => "unknown",
         }
     }
 }
@@ -277,8 +321,8 @@ pub(super) fn role_of(answer: &str) -> Result<Role, MemberFault> {
 mod tests {
     use super::*;
 
-    fn member(role: Result<Role, MemberFault>) -> Member {
-        Member { address: HostPort { host: "n".to_owned(), port: 1 }, role, version: None }
+    fn member(port: u16, role: Result<Role, MemberFault>) -> Member {
+        Member::new(HostPort { host: "n".to_owned(), port }, role)
     }
 
     #[test]
@@ -286,23 +330,30 @@ mod tests {
         let gone =
             || Err(MemberFault::Unreachable(PollError::new(PollErrorKind::Refused, "refused")));
         let seen = vec![
-            member(Ok(Role::Leader)),
-            member(gone()),
-            member(gone()),
-            member(Ok(Role::Observer)),
+            member(1, Ok(Role::Leader)),
+            member(2, gone()),
+            member(3, gone()),
+            member(4, Ok(Role::Observer)),
         ];
-        let members = Members { seen, voters_and_observers: None };
+        let members = Members { seen, reported_voters: None };
         assert_eq!((members.voters(), members.majority(), members.voters_up()), (3, 2, 1));
-        let reported = Members { voters_and_observers: Some((5, 1)), ..members };
+        let reported = Members { reported_voters: Some(5), ..members };
         assert_eq!((reported.voters(), reported.majority()), (5, 3));
     }
 
     #[test]
-    fn voters_and_observers_are_counted_from_the_ensemble_config() {
-        let config = "server.1=node1:2888:3888:participant\nserver.2=node2:2888:3888:participant\n\
-                  server.3=nn01:2888:3888:observer\nversion=0\n";
-        assert_eq!(count(config), Some((2, 1)));
-        assert_eq!(count("version=0"), None);
+    fn a_server_that_reconfig_has_removed_has_no_vote() {
+        let voters = Voters::parse("server.1=a:1:2:participant\nserver.2=b:1:2:participant");
+        let follower = |(port, id)| Member {
+            membership: Some(Ok(Membership { id, voters: voters.clone() })),
+            ..member(port, Ok(Role::Follower))
+        };
+        // The last address leads to the second server too.
+        let seen = [(1, 1), (2, 2), (3, 3), (4, 2)].map(follower).into();
+        let mut members = Members { seen, reported_voters: None };
+        assert_eq!((members.voters(), members.voters_up()), (2, 2));
+        members.seen[0] = member(1, Err(MemberFault::NotServing));
+        assert_eq!((members.voters(), members.voters_up()), (2, 1));
     }
 
     #[test]

@@ -25,7 +25,7 @@ use hadoop_process::tools::time::now_ms;
 use tokio::time::sleep;
 
 use super::election::{self, KeptSession, SessionPool};
-use crate::monitor::cluster::{ElectionView, Members, NameserviceSnapshot};
+use crate::monitor::cluster::{ElectionView, Members, MembershipQueries, NameserviceSnapshot};
 use crate::namenode::{CallOptions, NameNodeProcess};
 use crate::settings::{NameserviceSettings, timing};
 
@@ -132,10 +132,14 @@ impl Collector {
     }
 
     async fn poll_only(&self, nameservices: Vec<&NameserviceClient>) -> ClusterSnapshot {
+        // Opening a session is a write to the ensemble, so pages and metrics identify no servers.
+        let memberships = (self.reader != Reader::Page).then(MembershipQueries::default);
         // Pages and metrics show only the ZooKeeper servers of the first nameservice.
         let polls: Vec<_> = (0..)
             .zip(&nameservices)
-            .map(|(index, one)| one.poll(index == 0 || self.reader != Reader::Page))
+            .map(|(index, one)| {
+                one.poll(index == 0 || self.reader != Reader::Page, memberships.as_ref())
+            })
             .collect();
         let (polled, ensembles): (Vec<_>, Vec<_>) = join_all(polls).await.into_iter().unzip();
         let cluster = judge_cluster(
@@ -223,19 +227,23 @@ impl NameserviceClient {
         !self.lacks_znode.load(Relaxed)
     }
 
-    async fn poll(&self, includes_ensemble: bool) -> (NameserviceSnapshot, EnsembleInfo) {
+    async fn poll(
+        &self,
+        includes_ensemble: bool,
+        memberships: Option<&MembershipQueries>,
+    ) -> (NameserviceSnapshot, EnsembleInfo) {
         let servers = async {
             match includes_ensemble {
                 true => {
                     let responses = &self.poller.sources().responses;
-                    election::servers(&self.settings, self.timeout, responses).await
+                    election::servers(&self.settings, self.timeout, responses, memberships).await
                 }
                 false => Default::default(),
             }
         };
         let read = self.session.read(&self.settings, self.timeout).boxed().shared();
         let lock_holder = read.clone().map(|read| lock_holder(&read.ok()?.view));
-        let (mut info, read, (seen, servers)) =
+        let (mut info, read, (seen, answers)) =
             tokio::join!(self.poller.poll(lock_holder), read, servers);
         record_poll(self.poller.sources(), format!("ZooKeeper for {}", self.settings.name), &read);
         let read = read.and_then(|read| check_same_election(&read.view, &info).map(|()| read));
@@ -244,7 +252,7 @@ impl NameserviceClient {
         info.health_timeout_ms = self.health_timeout_ms;
         info.election =
             read.as_ref().map(|read| election::election(&read.view)).map_err(Clone::clone);
-        let voters_and_observers = read.as_ref().ok().and_then(|read| read.voters_and_observers);
+        let reported_voters = read.as_ref().ok().and_then(|read| read.voters);
         let election = read.map_err(|error| error.to_string()).map(|read| {
             let responsive = info.namenodes.iter().filter(|node| node.role.is_ok());
             let are_active: Vec<_> = responsive.map(NameNodeInfo::is_active).collect();
@@ -253,8 +261,8 @@ impl NameserviceClient {
             info.failovers = election::failovers(read.failovers);
             read.view
         });
-        let members = Members { seen, voters_and_observers };
-        let ensemble = election::ensemble(&members, servers);
+        let members = Members { seen, reported_voters };
+        let ensemble = election::ensemble(&members, &answers);
         (NameserviceSnapshot { info, election, members }, ensemble)
     }
 }

@@ -11,8 +11,8 @@ use tokio::sync::Mutex;
 use tokio::time::{sleep, timeout};
 
 use crate::monitor::cluster::{
-    ElectionView, Member, MemberFault, Members, NodeRecord, Role, count, error_kind, open,
-    query_member, read, servers_of,
+    ElectionView, Member, MemberFault, Members, MembershipQueries, NodeRecord, Role, Voters,
+    error_kind, open, query_member, read, servers_of,
 };
 use crate::settings::{NameserviceSettings, ZooKeeperSettings};
 use crate::zookeeper::ledger::{self, FailoverRecord, LedgerError};
@@ -30,8 +30,8 @@ pub(super) struct ElectionAnswer {
     pub(super) view: ElectionView,
     /// The recorded failovers, newest first.
     pub(super) failovers: Vec<FailoverRecord>,
-    /// The numbers of voters and observers in the ensemble.
-    pub(super) voters_and_observers: Option<(usize, usize)>,
+    /// The number of voters in the ensemble.
+    pub(super) voters: Option<usize>,
 }
 
 /// A ZooKeeper session that stays open while the overview has readers, because opening a session is
@@ -114,8 +114,8 @@ impl KeptSession {
             };
             PollError::new(kind, error.to_string())
         })?;
-        let voters_and_observers = members.as_deref().and_then(count);
-        Ok(ElectionAnswer { view, failovers, voters_and_observers })
+        let voters = members.as_deref().and_then(Voters::parse).map(|voters| voters.count());
+        Ok(ElectionAnswer { view, failovers, voters })
     }
 
     async fn session(&self, settings: &NameserviceSettings) -> Polled<Arc<ZooKeeperSession>> {
@@ -152,12 +152,14 @@ fn znodes_of(session: &ZooKeeperSession, settings: &NameserviceSettings) -> Znod
     }
 }
 
-/// Returns the state that the ZooKeeper servers report.
+/// Returns the state that the ZooKeeper servers report, and the text of each response. With
+/// `memberships`, each server is also identified, which costs a session.
 pub(super) async fn servers(
     settings: &NameserviceSettings,
     request_timeout: Duration,
     responses: &FirstResponses,
-) -> (Vec<Member>, Vec<ZooKeeperServerInfo>) {
+    memberships: Option<&MembershipQueries>,
+) -> (Vec<Member>, Vec<String>) {
     let Ok(zookeeper) = settings.first_zookeeper() else { return Default::default() };
     let addresses = servers_of(&zookeeper.quorum);
     let mut answers = match Ensemble::new(zookeeper) {
@@ -167,22 +169,26 @@ pub(super) async fn servers(
                 Ok(_) | Err(MemberFault::NotServing) => Ok(format!("is {}", member.word())),
                 Err(_) => Ok("responds".to_owned()),
             };
-            let asked = addresses.iter().map(|address| {
+            let asked = addresses.iter().map(async |address| {
                 let query = query_member(&ensemble, address, request_timeout);
-                responses.record(&address.host, "ZooKeeper", query, describe)
+                let (mut member, answer) =
+                    responses.record(&address.host, "ZooKeeper", query, describe).await;
+                if let Some(queries) = memberships.filter(|_| member.publishes_config()) {
+                    let query = Box::pin(queries.query(zookeeper, address, request_timeout));
+                    member.membership = Some(query.await);
+                }
+                (member, answer)
             });
             join_all(asked).await
         }
         Err(why) => {
             let role = || Err(MemberFault::NotAsked(why.to_string()));
-            let unasked =
-                |address| (Member { address, role: role(), version: None }, String::new());
+            let unasked = |address| (Member::new(address, role()), String::new());
             addresses.into_iter().map(unasked).collect()
         }
     };
     discount_standalone_servers(&mut answers);
-    let answers = answers.into_iter();
-    answers.map(|(member, answer)| (member.clone(), server(&member, &answer))).unzip()
+    answers.into_iter().unzip()
 }
 
 /// A standalone server has data of its own, and does not vote with the other servers.
@@ -191,11 +197,11 @@ fn discount_standalone_servers(answers: &mut [(Member, String)]) {
     for (member, _) in
         answers.iter_mut().filter(|(it, _)| has_several && it.role == Ok(Role::Standalone))
     {
-        member.role = Err(MemberFault::stray());
+        member.role = Err(MemberFault::Standalone);
     }
 }
 
-fn server(member: &Member, answer: &str) -> ZooKeeperServerInfo {
+fn server(members: &Members, member: &Member, answer: &str) -> ZooKeeperServerInfo {
     let (latency_avg_ms, latency_max_ms) = latency(answer).unzip();
     ZooKeeperServerInfo {
         address: member.address.to_string().into(),
@@ -204,8 +210,9 @@ fn server(member: &Member, answer: &str) -> ZooKeeperServerInfo {
             Err(MemberFault::Unreachable(error)) => ZooKeeperRole::Unreachable(error.kind),
             Err(MemberFault::NotServing) => ZooKeeperRole::NotServing,
             Err(MemberFault::Disabled | MemberFault::NotAsked(_)) => ZooKeeperRole::Restricted,
-            Err(MemberFault::Odd(_)) => ZooKeeperRole::Unknown,
+            Err(MemberFault::Standalone | MemberFault::Odd(_)) => ZooKeeperRole::Unknown,
         },
+        has_vote: members.has_vote(member),
         error: member.role.as_ref().err().map(|fault| fault.to_string().into()),
         latency_avg_ms,
         latency_max_ms,
@@ -220,10 +227,13 @@ fn latency(answer: &str) -> Option<(f64, u64)> {
 }
 
 /// Returns the state of the ensemble, including the numbers of voters and the size of a majority.
-pub(super) fn ensemble(members: &Members, servers: Vec<ZooKeeperServerInfo>) -> EnsembleInfo {
-    if servers.is_empty() {
+/// `answers` has the text of each server's response.
+pub(super) fn ensemble(members: &Members, answers: &[String]) -> EnsembleInfo {
+    if members.seen.is_empty() {
         return EnsembleInfo::default();
     }
+    let servers = members.seen.iter().zip(answers);
+    let servers = servers.map(|(member, answer)| server(members, member, answer)).collect();
     EnsembleInfo {
         voters: Some(members.voters() as u64),
         voters_up: Some(members.voters_up() as u64),
@@ -290,11 +300,7 @@ mod tests {
         for (roles, voters) in
             [(vec![Role::Standalone], 1), (vec![Role::Leader, Role::Follower, Role::Standalone], 2)]
         {
-            let member = |role| Member {
-                address: servers_of("zk").remove(0),
-                role: Ok(role),
-                version: None,
-            };
+            let member = |role| Member::new(servers_of("zk").remove(0), Ok(role));
             let mut answers: Vec<_> =
                 roles.into_iter().map(|role| (member(role), String::new())).collect();
             discount_standalone_servers(&mut answers);

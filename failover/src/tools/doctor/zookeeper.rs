@@ -25,6 +25,15 @@ pub(super) fn check_ensemble(
     view: &NameserviceSnapshot,
 ) -> Vec<Finding> {
     let mut findings: Vec<_> = view.members.seen.iter().map(member).collect();
+    let removed = view.members.seen.iter().filter(|seen| view.members.is_removed(seen));
+    findings.extend(removed.map(|seen| {
+        Finding::doubtful(
+            ENSEMBLE,
+            format!("vote of {}", seen.address),
+            "/zookeeper/config gives the server no vote, so it does not count towards the quorum",
+            "add the server to the ensemble with `reconfig`, or remove it from ha.zookeeper.quorum",
+        )
+    }));
     let is_asked = |seen: &Member| !matches!(seen.role, Err(MemberFault::NotAsked(_)));
     let are_asked = view.members.seen.iter().any(is_asked);
     let error_kind = view.info.election.as_ref().err().map(|error| error.kind);
@@ -155,7 +164,7 @@ fn majority(members: &Members, has_session: bool) -> Finding {
     let are_roles_known =
         members.seen.iter().all(|seen| !matches!(seen.role, Err(MemberFault::Disabled)));
     let doubtful = |found: &str, remedy| Finding::doubtful(ENSEMBLE, "majority", found, remedy);
-    if members.seen.iter().any(|seen| seen.role == Err(MemberFault::stray())) {
+    if members.seen.iter().any(|seen| seen.role == Err(MemberFault::Standalone)) {
         let found = "a server runs standalone, although several servers are configured";
         let remedy = "compare ha.zookeeper.quorum with the server.N lines in each zoo.cfg";
         return Finding::bad(ENSEMBLE, "majority", found, remedy);
@@ -367,7 +376,7 @@ mod tests {
         let fault = MemberFault::NotAsked("cannot read the keytab /k".to_owned());
         let mut view = nn1_down();
         view.members.seen.iter_mut().for_each(|seen| seen.role = Err(fault.clone()));
-        view.members.voters_and_observers = None;
+        view.members.reported_voters = None;
         view.election = Err("cannot read the keytab /k".to_owned());
         let unread = check_ensemble(&settings("nn1", "nn01:8020"), &view);
         let unset = crate::tools::doctor::tests::nameservice(&[("ha.zookeeper.quorum", "")]);

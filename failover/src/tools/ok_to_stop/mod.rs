@@ -28,7 +28,7 @@ use super::Context;
 use super::context::write_output;
 use crate::monitor::cluster::Member;
 use crate::monitor::overview::{ClusterSnapshot, Collector, Reader};
-use crate::settings::{NameserviceSettings, ZooKeeperSettings};
+use crate::settings::NameserviceSettings;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -112,8 +112,6 @@ struct HostCheck {
     journals: Vec<(StopCheck, Vec<String>)>,
     /// The probe for the DataNodes of each nameservice.
     datanodes: Vec<(String, DataNodeProbe)>,
-    /// The ZooKeeper settings of each nameservice.
-    ensembles: Vec<(String, ZooKeeperSettings)>,
     site: SiteHosts,
     /// The host, under each of its names.
     wanted: Vec<WantedHost>,
@@ -148,12 +146,8 @@ impl HostCheck {
             (nameservice.clone(), DataNodeProbe::new(namenodes.iter().map(pages).collect()))
         });
         let datanodes = datanodes.collect();
-        let ensembles = context.nameservices.iter().filter_map(|settings| {
-            Some((settings.name.clone(), settings.first_zookeeper().ok()?.clone()))
-        });
-        let ensembles = ensembles.collect();
         let wanted = resolve_all(name, &names).await;
-        Ok(Self { collector, journals, datanodes, ensembles, site, wanted, names })
+        Ok(Self { collector, journals, datanodes, site, wanted, names })
     }
 
     /// The roles whose state changes fastest come last.
@@ -172,7 +166,7 @@ impl HostCheck {
         if snapshot.nameservices.iter().any(|ns| ns.info.has_missing_datanodes()) {
             snapshot = self.collector.poll_until_certain().await;
         }
-        let ensembles = self.judge_ensembles(&snapshot).await;
+        let ensembles = self.judge_ensembles(&snapshot);
         let journals = self
             .journals
             .iter()
@@ -199,17 +193,14 @@ impl HostCheck {
         HostVerdict::new(roles, skipped)
     }
 
-    async fn judge_ensembles(&self, snapshot: &ClusterSnapshot) -> Vec<RoleVerdict> {
+    fn judge_ensembles(&self, snapshot: &ClusterSnapshot) -> Vec<RoleVerdict> {
         let has_member = |member: &Member| self.names.contains(&member.address.host);
-        let ensembles = self.ensembles.iter().filter_map(|(name, settings)| {
-            let polled = snapshot.nameservices.iter().find(|ns| *ns.info.name == **name)?;
-            Some((settings, &polled.members))
-        });
-        let verdicts = ensembles
-            .filter(|(_, members)| members.seen.iter().any(has_member))
-            .unique_by(|(_, members)| members.seen.iter().map(|it| &it.address).join(","))
-            .map(|(settings, members)| zookeeper::judge(settings, members, has_member));
-        join_all(verdicts).await
+        let ensembles = snapshot.nameservices.iter().map(|ns| &ns.members);
+        ensembles
+            .filter(|members| members.seen.iter().any(has_member))
+            .unique_by(|members| members.seen.iter().map(|it| &it.address).join(","))
+            .map(|members| zookeeper::judge(members, has_member))
+            .collect()
     }
 
     fn judge_namenodes(&self, snapshot: &ClusterSnapshot) -> Vec<RoleVerdict> {

@@ -8,7 +8,7 @@ use super::text::Text;
 pub struct EnsembleInfo {
     /// The number of voting servers.
     pub voters: Option<u64>,
-    /// The number of servers that report a voting role.
+    /// The number of voting servers that are serving.
     pub voters_up: Option<u64>,
     /// The number of voters required for a majority.
     pub majority: Option<u64>,
@@ -23,6 +23,8 @@ pub struct ZooKeeperServerInfo {
     pub address: Text,
     /// The server's role.
     pub role: ZooKeeperRole,
+    /// Whether the server is serving, and counts towards the quorum.
+    pub has_vote: bool,
     /// Why the server is not known to be serving clients.
     pub error: Option<Text>,
     /// The average latency of requests.

@@ -43,6 +43,7 @@ fn ensemble(zookeeper: &ZooKeeper) -> EnsembleInfo {
             Some("not serving") => ZooKeeperRole::NotServing,
             Some(mode) => ZooKeeperRole::Serving(mode.into()),
         },
+        has_vote: matches!(server.role.as_deref(), Some("leader" | "follower" | "standalone")),
         error: server.error.clone(),
         latency_avg_ms: server.latency_avg_ms,
         latency_max_ms: server.latency_max_ms,

@@ -1,0 +1,124 @@
+//! Finds out which ZooKeeper servers have a vote.
+//!
+//! A server that `reconfig` has removed still calls itself a follower, so only the voters in
+//! `/zookeeper/config` count. That znode lists the addresses between the servers, which may belong to
+//! another network than those in `ha.zookeeper.quorum`. A server is therefore identified by a
+//! session, whose ID begins with the ID of the server that created it.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use hadoop_conf::HostPort;
+use itertools::Itertools;
+use parking_lot::Mutex;
+use tokio::sync::OnceCell;
+use tokio::time::timeout;
+
+use crate::settings::ZooKeeperSettings;
+use crate::zookeeper::ZooKeeperLock;
+
+/// The voters in `/zookeeper/config`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Voters {
+    /// The lowest byte of each voter's ID.
+    ids: Vec<u8>,
+    /// Whether the configuration has groups, weights or a key that this release does not know.
+    has_other_rule: bool,
+}
+
+impl Voters {
+    /// Parses the contents of `/zookeeper/config`. Returns `None` if they list no valid voters.
+    pub(crate) fn parse(config: &str) -> Option<Self> {
+        let mut voters = Self { ids: Vec::new(), has_other_rule: false };
+        for line in config.lines().map(str::trim).filter(|line| !line.is_empty()) {
+            let (key, value) = line.split_once('=')?;
+            let Some(id) = key.strip_prefix("server.") else {
+                voters.has_other_rule |= key != "version";
+                continue;
+            };
+            let [.., id] = id.parse::<i64>().ok()?.to_be_bytes();
+            let is_observer = value.split(';').next().is_some_and(|it| it.ends_with(":observer"));
+            voters.ids.extend((!is_observer).then_some(id));
+        }
+        (!voters.ids.is_empty()).then_some(voters)
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.ids.len()
+    }
+
+    /// Whether the server with this membership has a vote.
+    pub(crate) fn include(&self, server: &Membership) -> bool {
+        self.ids.contains(&server.id)
+    }
+
+    /// Fails unless counting the identified voters shows whether they form a quorum.
+    pub(crate) fn check_countable(&self) -> Result<(), &'static str> {
+        if self.has_other_rule {
+            Err("/zookeeper/config has groups, weights or another rule than a simple majority; \
+                 check the quorum yourself")
+        } else if !self.ids.iter().all_unique() {
+            Err("two voters cannot be told apart, because their IDs are equal modulo 256")
+        } else {
+            Ok(())
+        }
+    }
+}
+
+/// What a session with one server has shown.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Membership {
+    /// The lowest byte of the server's ID.
+    pub id: u8,
+    /// The voters that the server publishes, if they are valid.
+    pub voters: Option<Voters>,
+}
+
+type Query = OnceCell<Result<Membership, String>>;
+
+/// The queries of one poll. All nameservices share them, because a server accepts only 60
+/// connections from a host by default.
+#[derive(Default)]
+pub(crate) struct MembershipQueries(Mutex<BTreeMap<String, Arc<Query>>>);
+
+impl MembershipQueries {
+    /// Opens a session with one server, unless this poll has already done so.
+    pub(crate) async fn query(
+        &self,
+        settings: &ZooKeeperSettings,
+        server: &HostPort,
+        request_timeout: Duration,
+    ) -> Result<Membership, String> {
+        let only_server = ZooKeeperSettings { quorum: server.to_string(), ..settings.clone() };
+        let query = Arc::clone(self.0.lock().entry(server.to_string()).or_default());
+        let read = || async {
+            let read = timeout(request_timeout, read_membership(&only_server)).await;
+            read.unwrap_or_else(|_| Err(format!("no response within {request_timeout:?}")))
+        };
+        query.get_or_init(read).await.clone()
+    }
+}
+
+async fn read_membership(settings: &ZooKeeperSettings) -> Result<Membership, String> {
+    let lock = ZooKeeperLock::new(settings).map_err(|error| error.to_string())?;
+    let session = lock.session().await.map_err(|error| error.to_string())?;
+    let config = session.znodes().members().await;
+    session.close().await;
+    let [id, ..] = session.id().0.to_be_bytes();
+    let config = config.map_err(|error| error.to_string())?;
+    Ok(Membership { id, voters: config.as_deref().and_then(Voters::parse) })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_participants_are_voters() {
+        let config = "server.1=node1:2888:3888:participant\nserver.2=observer:2888:3888\n\
+                      server.3=nn01:2888:3888:observer\nversion=0\n";
+        assert_eq!(Voters::parse(config).unwrap().ids, [1, 2]);
+        assert_eq!(Voters::parse("version=0"), None);
+    }
+}
