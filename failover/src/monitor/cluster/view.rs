@@ -106,7 +106,9 @@ impl Members {
     pub fn voters_up(&self) -> usize {
         let voting = self.seen.iter().filter(|member| self.has_vote(member));
         // Two addresses may lead to one server.
-        voting.unique_by(|member| member.identity().map(|it| it.id).ok_or(&member.address)).count()
+        let are_ids_distinct = self.published_voters().all(|it| it.check_countable().is_ok());
+        let id = |member: &Member| Some(member.identity().filter(|_| are_ids_distinct)?.id);
+        voting.unique_by(|member| id(member).ok_or(&member.address)).count()
     }
 
     /// Returns the number of voting servers, which excludes observers. A server that does not

@@ -21,7 +21,6 @@ use clap::Args;
 use futures_util::future::join_all;
 use hadoop_conf::{Configuration, HostPort};
 use hadoop_health::checks::{finding, listening, site_files};
-use hadoop_health::model::EnsembleInfo;
 use hadoop_ipc::kerberos::{KerberosError, KerberosOptions, Service};
 use hadoop_process::host::ports::{Kind, PortOwner, ZKFC};
 use hadoop_process::task;
@@ -80,7 +79,7 @@ pub(super) async fn run(context: &Context, options: &DoctorArgs) -> anyhow::Resu
     let examinations = snapshot.nameservices.iter().filter_map(|view| {
         let settings =
             context.nameservices.iter().find(|settings| *settings.name == *view.info.name)?;
-        Some(examine(context, settings, view, &snapshot.cluster.zookeeper))
+        Some(examine(context, settings, view))
     });
     let examinations = join_all(examinations).await.concat();
     let foreign = snapshot.cluster.foreign.iter();
@@ -103,7 +102,6 @@ async fn examine(
     context: &Context,
     settings: &NameserviceSettings,
     view: &NameserviceSnapshot,
-    ensemble: &EnsembleInfo,
 ) -> Vec<Finding> {
     let local = context.local();
     let overview = &view.info;
@@ -144,7 +142,7 @@ async fn examine(
     findings.extend(namenodes::check_parts(overview));
     findings.extend(clocks::check(&clocks));
     findings.extend(fencing::check_all(&fences, overview, local.as_ref(), is_client));
-    findings.extend(prediction::check(settings, overview, ensemble, lease.as_ref()));
+    findings.extend(prediction::check(settings, overview, lease.as_ref()));
     findings.extend(clients::check(&context.conf, settings, &credentials).await);
     if let Ok(calls) = calls {
         findings

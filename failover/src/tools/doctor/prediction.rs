@@ -1,11 +1,10 @@
-//! Predicts whether a standby would take over if the active NameNode crashed, or its host lost
-//! power.
+//! Shows whether a standby would take over if the active NameNode crashed, or its host lost power.
+//!
+//! The prediction comes from the rules that `status` uses. This module adds only what `doctor` alone
+//! knows: the fencing methods in the site files, and the result of the dry run through the lease.
 
-use hadoop_conf::HostPort;
-use hadoop_health::model::{
-    AccessResult, EnsembleInfo, JournalNodeInfo, Level, NameNodeInfo, NameserviceInfo,
-    PollErrorKind, Readiness, ZooKeeperRole,
-};
+use hadoop_health::model::{Level, NameNodeInfo, NameserviceInfo, Precondition, Takeover};
+use itertools::Itertools;
 
 use super::fencing::AREA;
 use super::lease::{LeaseCheck, LeaseObstacle, LeasePrediction, standbys};
@@ -53,22 +52,26 @@ impl ShellMethods {
 pub(super) fn check(
     settings: &NameserviceSettings,
     info: &NameserviceInfo,
-    ensemble: &EnsembleInfo,
     lease: Option<&LeasePrediction>,
 ) -> Vec<Finding> {
-    let Some(active) = info.active() else {
+    let Some((active, prediction)) = info.active().zip(info.prediction.as_ref()) else {
         let subject =
             if info.has_manual_failover() { "manual failover" } else { "active NameNode" };
         let finding = Finding::bad(AREA, subject, &info.verdict.headline, SEE_STATUS);
         return Vec::from_iter((info.verdict.level == Some(Level::Trouble)).then_some(finding));
     };
-    if info.has_manual_failover() {
-        return vec![manual_failover(info, active)];
+    let mut takeover = prediction.takeover.clone();
+    if let Takeover::Expected(unchecked) = &mut takeover
+        && lease.is_some_and(|lease| lease.after_crash.is_ok())
+    {
+        unchecked.retain(|precondition| *precondition != Precondition::Fencing);
     }
-    let has_usable_lease = lease.is_some_and(|lease| lease.after_crash.is_ok());
-    let crash = after_crash(info, active, has_usable_lease);
+    let crash = after_crash(info, active, &takeover);
+    if info.has_manual_failover() {
+        return vec![crash];
+    }
     let subject = format!("{}'s host", crash.subject);
-    let power_cut = match lost_with_host(info, ensemble, active) {
+    let power_cut = match prediction.lost_with_host {
         Some(lost) => Finding::doubtful(
             AREA,
             &subject,
@@ -85,132 +88,35 @@ pub(super) fn check(
     vec![crash, if inherited.verdict > power_cut.verdict { inherited } else { power_cut }]
 }
 
-/// Returns the verdict's sentence after the headline to which it refers.
-fn verdict_text(info: &NameserviceInfo) -> String {
-    format!("{} {}", info.verdict.headline, info.verdict.sentence)
-}
-
-fn manual_failover(info: &NameserviceInfo, active: &NameNodeInfo) -> Finding {
+fn after_crash(info: &NameserviceInfo, active: &NameNodeInfo, takeover: &Takeover) -> Finding {
     let subject = format!("failure of {}", active.id);
-    let margin = &info.verdict.margins.namenodes;
-    match (has_journal_quorum(info, |_| true), margin.spare) {
-        (Some(true), Some(1..)) => Finding::good(
+    // The verdict's sentence refers to its headline.
+    let verdict = format!("{} {}", info.verdict.headline, info.verdict.sentence);
+    match takeover {
+        Takeover::Expected(unchecked) if !unchecked.is_empty() => {
+            let clause = Precondition::clause(unchecked);
+            let reasons = unchecked.iter().map(|it| it.why_unchecked()).join(" ");
+            Finding::unknown(AREA, subject, format!("a standby would take over{clause}. {reasons}"))
+        }
+        Takeover::Expected(_) if info.has_manual_failover() => Finding::good(
             AREA,
             subject,
             "failover is manual; a standby is ready, if its host reaches the JournalNodes",
         ),
-        (Some(false), _) | (_, Some(..1)) => {
-            Finding::bad(AREA, subject, verdict_text(info), SEE_STATUS)
+        Takeover::Expected(_) => {
+            Finding::good(AREA, subject, "by these checks, a standby would take over")
         }
-        _ => Finding::unknown(AREA, subject, &margin.detail),
-    }
-}
-
-fn after_crash(info: &NameserviceInfo, active: &NameNodeInfo, has_usable_lease: bool) -> Finding {
-    let subject = format!("failure of {}", active.id);
-    let margin = &info.verdict.margins.namenodes;
-    let is_paused = info.election.as_ref().is_ok_and(|election| election.paused.is_some());
-    let is_starting =
-        standbys(info).any(|node| matches!(node.readiness, Ok(Readiness::NotReady(_))));
-    let unknown = |found: &str| Finding::unknown(AREA, &subject, found);
-    match (has_journal_quorum(info, |_| true), margin.spare) {
-        (Some(false), _) => Finding::bad(
+        Takeover::Unknown => {
+            Finding::unknown(AREA, subject, &info.verdict.margins.namenodes.detail)
+        }
+        Takeover::Postponed => Finding::doubtful(AREA, subject, verdict, SEE_STATUS),
+        Takeover::NoJournalQuorum => Finding::bad(
             AREA,
             subject,
             "no standby would take over, because too few JournalNodes work",
             SEE_STATUS,
         ),
-        (_, Some(..1)) if is_paused || is_starting => {
-            Finding::doubtful(AREA, subject, verdict_text(info), SEE_STATUS)
-        }
-        (_, Some(..1)) => Finding::bad(AREA, subject, verdict_text(info), SEE_STATUS),
-        (_, None) => unknown(&margin.detail),
-        (None, _) => unknown("the state of too many JournalNodes is unknown"),
-        _ => match unchecked_condition(info, active, has_usable_lease) {
-            Some(condition) => unknown(&format!("a standby would take over if {condition}")),
-            None => Finding::good(AREA, subject, "by these checks, a standby would take over"),
-        },
-    }
-}
-
-/// Names a condition for a takeover that nobody has checked.
-fn unchecked_condition(
-    info: &NameserviceInfo,
-    active: &NameNodeInfo,
-    has_usable_lease: bool,
-) -> Option<&'static str> {
-    let can_fence = active.fencing.iter().any(|test| test.ok == Some(true))
-        || has_usable_lease
-        || standbys(info).any(|node| node.skips_fencing_of(active));
-    if !can_fence {
-        Some("fencing works, but its controller reports no successful fencing test")
-    } else if standbys(info).all(denies_health_check) {
-        Some("its controller is an HDFS superuser. That standby denies this user's health check")
-    } else if standbys(info).all(|node| node.controller.is_hadoop()) {
-        Some("its host can read the journal, which Hadoop's ZKFC does not test")
-    } else if !standbys(info).any(|node| node.progress.is_ok()) {
-        Some("it follows the edit log, but its web server could not be read")
-    } else {
-        info.election.is_err().then_some("automatic failover is not paused, which is unknown")
-    }
-}
-
-/// A controller whose health checks are denied too never joins the election.
-fn denies_health_check(node: &NameNodeInfo) -> bool {
-    node.health.as_ref().is_err_and(|error| error.kind == PollErrorKind::Denied)
-}
-
-/// Whether a new writer finds a quorum among the JournalNodes whose addresses remain; `None` if
-/// that is unknown.
-fn has_journal_quorum(info: &NameserviceInfo, remains: impl Fn(&str) -> bool) -> Option<bool> {
-    let nodes = info.journal.nodes.iter().filter(|node| remains(&node.address));
-    let states: Vec<_> = nodes.map(|node| is_usable(info, node)).collect();
-    let count = |state| states.iter().filter(|one| **one == state).count() as u64;
-    let needed = info.journal.needed?;
-    match count(Some(true)) {
-        usable if usable >= needed => Some(true),
-        usable => (usable + count(None) < needed).then_some(false),
-    }
-}
-
-/// If a JournalNode does not report its state to this host, the standbys' hosts may know it.
-fn is_usable(info: &NameserviceInfo, node: &JournalNodeInfo) -> Option<bool> {
-    let Err(error) = &node.state else { return Some(node.is_available()) };
-    let results =
-        standbys(info).filter_map(|one| one.controller.host_faults.result_for(&node.address));
-    match results.max_by_key(|result| *result == AccessResult::Works) {
-        Some(AccessResult::Works) => Some(true),
-        Some(AccessResult::NoRpc) => Some(false),
-        _ => (error.kind == PollErrorKind::Refused).then_some(false),
-    }
-}
-
-/// Names what a failover needs and the loss of the active NameNode's host would take away.
-fn lost_with_host(
-    info: &NameserviceInfo,
-    ensemble: &EnsembleInfo,
-    active: &NameNodeInfo,
-) -> Option<&'static str> {
-    let host = |address: &str| HostPort::parse(address, 0).ok().map(|address| address.host);
-    let remains = |address: &str| host(address) != host(&active.address);
-    let local_voters = ensemble.servers.iter().filter(|server| {
-        !remains(&server.address)
-            && matches!(&server.role, ZooKeeperRole::Serving(mode) if **mode != *"observer")
-    });
-    let local_voters = local_voters.count() as i64;
-    let is_quorum_lost = has_journal_quorum(info, remains) != Some(true);
-    if has_journal_quorum(info, |_| true) == Some(true) && is_quorum_lost {
-        Some("the quorum of JournalNodes")
-    } else if info
-        .verdict
-        .margins
-        .zookeeper
-        .spare
-        .is_some_and(|spare| (0..local_voters).contains(&spare))
-    {
-        Some("ZooKeeper's quorum")
-    } else {
-        None
+        Takeover::Blocked => Finding::bad(AREA, subject, verdict, SEE_STATUS),
     }
 }
 
@@ -307,8 +213,14 @@ fn fencing_without_power(
 }
 
 #[cfg(test)]
+mod agreement_tests;
+
+#[cfg(test)]
 mod tests {
-    use hadoop_health::model::{Implementation, PollError, SelfFencing, SyncState};
+    use hadoop_health::model::{
+        ControllerInfo, EnsembleInfo, Implementation, PollError, PollErrorKind, SelfFencing,
+        SyncState,
+    };
 
     use super::Verdict::{Bad, Doubtful, Good, Unknown};
     use super::*;
@@ -328,7 +240,7 @@ mod tests {
         change(&mut cluster.nameservices[0], &mut cluster.zookeeper);
         let cluster = cluster.judge();
         let settings = crate::tools::doctor::tests::nameservice(&[]);
-        check(&settings, &cluster.nameservices[0], &cluster.zookeeper, lease.as_ref())
+        check(&settings, &cluster.nameservices[0], lease.as_ref())
             .iter()
             .map(|one| one.verdict)
             .collect()
@@ -352,7 +264,16 @@ mod tests {
     #[test]
     fn a_standby_that_denies_the_health_check_is_not_promised_to_take_over() {
         let denied = PollError::new(PollErrorKind::Denied, "");
-        assert_eq!(predicted(|ns, _| ns.namenodes[1].health = Err(denied)), [Unknown, Unknown]);
+        let with_controller = |change: fn(&mut ControllerInfo)| {
+            predicted(|ns, _| {
+                ns.namenodes[1].health = Err(denied.clone());
+                change(&mut ns.namenodes[1].controller);
+            })
+        };
+        assert_eq!(with_controller(|_| ()), [Unknown, Unknown]);
+        assert_eq!(with_controller(|it| it.finds_namenode_healthy = true), [Good, Good]);
+        let absent = with_controller(|it| it.host_faults.absence = Some("denied".into()));
+        assert_eq!(absent, [Bad, Doubtful]);
     }
 
     #[test]
@@ -362,7 +283,7 @@ mod tests {
         ns.election.as_mut().unwrap().lock = None;
         ns.namenodes[1].role = Err(PollError::new(PollErrorKind::Refused, ""));
         let info = cluster.judge().nameservices.remove(0);
-        let finding = after_crash(&info, &info.namenodes[0], false);
+        let finding = after_crash(&info, &info.namenodes[0], &Takeover::Blocked);
         assert!(finding.found.starts_with("nn1 is active. However,"), "{finding:?}");
         assert!(finding.found.starts_with(&*info.verdict.headline), "{finding:?}");
     }

@@ -17,6 +17,7 @@ mod namenode;
 mod nameservice;
 mod parts;
 mod poll_error;
+mod prediction;
 mod reports;
 mod rules;
 mod short_names;
@@ -51,6 +52,7 @@ pub use nameservice::{ClusterInfo, ForeignKind, ForeignNameservice, NameserviceI
 pub use parts::{FailedParts, JournalPartFailures, PartFailure};
 pub(crate) use poll_error::is_restricted;
 pub use poll_error::{PollError, PollErrorKind, Polled};
+pub use prediction::{Precondition, Prediction, QuorumKind, Takeover};
 pub use reports::{ArchiveReport, ArchiverStartReport, ArchiverStatus, ControllerReport};
 pub use rules::unchecked_fencing_by;
 pub use sources::{SilentSource, Sources, record_poll};

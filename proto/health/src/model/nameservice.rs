@@ -11,6 +11,7 @@ use super::journal::{JournalInfo, SyncState};
 use super::namenode::{Health, LateRole, NameNodeInfo, NameNodeState};
 use super::parts::PartFailure;
 use super::poll_error::{PollError, PollErrorKind, Polled};
+use super::prediction::{Precondition, Prediction};
 use super::short_names::{distinct, host, list};
 use super::sources::SilentSource;
 use super::tailing::{CHECKPOINT_TIMEOUT_MS, TailingDelay, TailingPolicy};
@@ -74,6 +75,9 @@ pub struct NameserviceInfo {
     pub unchecked: Vec<Text>,
     /// The hosts on which no server responds. Set by [`ClusterInfo::judge`].
     pub silent_hosts: Vec<String>,
+    /// What would happen if the active NameNode failed; `None` if no NameNode reports that it is
+    /// active. Set by [`ClusterInfo::judge`].
+    pub prediction: Option<Prediction>,
 }
 
 impl NameserviceInfo {
@@ -215,6 +219,7 @@ impl NameserviceInfo {
             verdict: Verdict::default(),
             unchecked: Vec::new(),
             silent_hosts: Vec::new(),
+            prediction: None,
         }
     }
 
@@ -323,6 +328,10 @@ impl fmt::Display for ClusterInfo {
             let checks = nameservice.unchecked.iter().filter_map(|item| item.split(". ").next());
             if let checks @ [_, ..] = &checks.collect::<Vec<_>>()[..] {
                 writeln!(f, "  Not checked (`zkfc-rs doctor` says why): {}.", checks.join(". "))?;
+            }
+            let unchecked = nameservice.prediction.as_ref().map(|it| it.takeover.unchecked());
+            if let Some(unchecked @ [_, ..]) = unchecked {
+                writeln!(f, "  A standby would take over{}.", Precondition::clause(unchecked))?;
             }
         }
         self.foreign.iter().try_for_each(|foreign| writeln!(f, "{foreign}"))

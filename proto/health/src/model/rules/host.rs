@@ -4,6 +4,7 @@ use super::names::{advice, brief, host, list, namenode, step};
 use super::{HostFault, Situation, agreement, edit_log, namespace};
 use crate::model::host::{AccessResult, JournalAccess, StartObstacle};
 use crate::model::namenode::{Health, NameNodeInfo, NameNodeState};
+use crate::model::poll_error::is_restricted;
 use crate::model::verdict::Step;
 use hadoop_conf::majority;
 
@@ -114,7 +115,8 @@ fn election(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<HostFault>
         situation.ns.failover.as_ref().is_some_and(|it| namenode(&it.to) == &*node.id);
     let should_join = node.is(NameNodeState::Standby)
         && !is_taking_over
-        && node.health == Ok(Health::Healthy)
+        // A NameNode that denies the poller's health check may deny the controller's checks too.
+        && (node.health == Ok(Health::Healthy) || is_restricted(&node.health))
         && election.paused.is_none()
         && election.formatted != Some(false);
     let reason = faults.absence.as_ref().filter(|_| should_join)?;

@@ -14,6 +14,7 @@ mod namespace;
 mod none_active;
 mod not_serving;
 mod outage_steps;
+mod prediction;
 mod silent_hosts;
 mod steps;
 mod takeover;
@@ -31,6 +32,7 @@ use super::election::Election;
 use super::journal::quorum::JournalQuorum;
 use super::namenode::{NameNodeInfo, NameNodeState};
 use super::nameservice::{ClusterInfo, NameserviceInfo};
+use super::prediction::Prediction;
 use super::text::Text;
 use super::verdict::{Level, Margin, Margins, Step, Verdict};
 
@@ -50,6 +52,7 @@ impl ClusterInfo {
         let verdicts: Vec<_> = self.nameservices.iter().map(|ns| judge(&self, ns)).collect();
         for (nameservice, judged) in self.nameservices.iter_mut().zip(verdicts) {
             nameservice.verdict = judged.verdict;
+            nameservice.prediction = judged.prediction;
             nameservice.unchecked = judged.unchecked;
             for (node, obstacle) in nameservice.namenodes.iter_mut().zip(judged.obstacles) {
                 node.obstacle = obstacle;
@@ -65,6 +68,7 @@ struct Judgement {
     unchecked: Vec<Text>,
     /// An entry for each NameNode.
     obstacles: Vec<Option<Text>>,
+    prediction: Option<Prediction>,
 }
 
 fn judge(cluster: &ClusterInfo, ns: &NameserviceInfo) -> Judgement {
@@ -86,7 +90,9 @@ fn judge(cluster: &ClusterInfo, ns: &NameserviceInfo) -> Judgement {
         let found = takeover::own_obstacle(&situation, node).filter(|found| found.is_known);
         found.filter(|_| node.is(NameNodeState::Standby)).map(|found| found.why.into())
     });
-    Judgement { obstacles: obstacles.collect(), verdict: opinion.verdict(situation), unchecked }
+    let obstacles = obstacles.collect();
+    let prediction = prediction::predict(&situation, &opinion.namenodes);
+    Judgement { obstacles, prediction, verdict: opinion.verdict(situation), unchecked }
 }
 
 /// The input to the rules.

@@ -1,13 +1,17 @@
 //! Whether a standby would take over from the active NameNode.
 
+use hadoop_conf::majority;
+
 use super::margins::{self, summary};
 use super::names::{brief, host, list};
 use super::{Obstacle, Situation, edit_log, following};
 use crate::model::election::FencingVerdict;
 use crate::model::host::AccessResult;
+use crate::model::journal::JournalNodeInfo;
 use crate::model::journal::quorum::JournalQuorum;
 use crate::model::namenode::{Health, NameNodeInfo, NameNodeState, Readiness, SelfFencing};
 use crate::model::poll_error::{PollErrorKind, Polled, error_kind, is_restricted};
+use crate::model::prediction::Precondition;
 use crate::model::verdict::Margin;
 
 /// How long the result of a fencing test is trusted. Controllers repeat the test every few minutes.
@@ -19,31 +23,29 @@ pub(super) fn of_namenodes(
     situation: &Situation<'_>,
     active: &NameNodeInfo,
 ) -> (Margin, Vec<Obstacle>) {
-    let others = situation.ns.namenodes.iter().filter(|other| may_stand_by(other, active));
-    let mut ready = Vec::new();
-    let mut obstacles = Vec::new();
-    for other in others {
-        match nameservice_obstacle(situation).or_else(|| obstacle(situation, active, other)) {
-            Some(obstacle) => obstacles.push(obstacle),
-            None => ready.push(brief(&other.id)),
-        }
-    }
+    let all = || candidates(situation, active);
+    let mut obstacles: Vec<_> =
+        all().filter_map(|other| obstacle(situation, active, other)).collect();
+    let ready = all().count() - obstacles.len();
     obstacles.dedup_by(|next, last| next.why == last.why);
-    if ready.is_empty() && obstacles.is_empty() {
+    if ready == 0 && obstacles.is_empty() {
         obstacles.push(Obstacle::known("there is no standby"));
     }
     let missing = obstacles.iter().filter(|obstacle| !obstacle.is_known);
     let missing = margins::count(missing);
-    let spare = (missing == 0 || !ready.is_empty()).then_some(ready.len() as i64);
-    let about = match ready.as_slice() {
+    let spare = (missing == 0 || ready > 0).then_some(ready as i64);
+    let (successors, unchecked) = best_successors(situation, active);
+    let about = match successors.as_slice() {
         [] if missing > 0 => "; it is unknown whether a standby can take over".to_owned(),
         [] => ", but no standby can take over".to_owned(),
-        ready => format!(", and {} can take over", list(ready, "and")),
+        ids => {
+            format!(", and {} can take over{}", list(ids, "and"), Precondition::clause(&unchecked))
+        }
     };
     let margin = Margin {
         spare,
         total: situation.members(),
-        working: 1 + ready.len() as u64,
+        working: 1 + ready as u64,
         silent: missing,
         needed: 1,
         summary: summary(spare).into(),
@@ -52,8 +54,96 @@ pub(super) fn of_namenodes(
     (margin, obstacles)
 }
 
-fn may_stand_by(other: &NameNodeInfo, active: &NameNodeInfo) -> bool {
-    !std::ptr::eq(other, active) && !other.is(NameNodeState::Observer)
+/// Returns the NameNodes that may be standbys of `active`.
+pub(super) fn candidates<'a>(
+    situation: &Situation<'a>,
+    active: &NameNodeInfo,
+) -> impl Iterator<Item = &'a NameNodeInfo> {
+    let all = situation.ns.namenodes.iter();
+    all.filter(move |other| !std::ptr::eq(*other, active) && !other.is(NameNodeState::Observer))
+}
+
+/// Returns the IDs of the standbys without an obstacle about which the most is known, and the
+/// preconditions of their takeover that were not checked.
+pub(super) fn best_successors(
+    situation: &Situation<'_>,
+    active: &NameNodeInfo,
+) -> (Vec<String>, Vec<Precondition>) {
+    let ready: Vec<_> = candidates(situation, active)
+        .filter(|other| obstacle(situation, active, other).is_none())
+        .map(|other| (brief(&other.id), unchecked_preconditions(situation, active, other)))
+        .collect();
+    let fewest = ready.iter().map(|(_, unchecked)| unchecked).min_by_key(|it| it.len());
+    let fewest = fewest.cloned().unwrap_or_default();
+    let best = ready.into_iter().filter(|(_, unchecked)| *unchecked == fewest);
+    (best.map(|(id, _)| id).collect(), fewest)
+}
+
+/// Returns what a takeover by `other` needs, and what neither this poller nor a controller has
+/// checked.
+fn unchecked_preconditions(
+    situation: &Situation<'_>,
+    active: &NameNodeInfo,
+    other: &NameNodeInfo,
+) -> Vec<Precondition> {
+    let has_quorum = finds_journal_quorum(situation, other, &|_| true) == Some(true);
+    let can_fence = other.skips_fencing_of(active)
+        || active.fencing.iter().any(|test| test.by == other.id && test.ok == Some(true));
+    let is_healthy = other.health.is_ok() || other.controller.finds_namenode_healthy;
+    let checks = [
+        (Precondition::JournalQuorum, has_quorum),
+        (Precondition::Fencing, can_fence),
+        (Precondition::Health, other.role.is_ok() && is_healthy),
+        (Precondition::JournalAccess, !other.controller.is_hadoop()),
+        (Precondition::Tailing, other.progress.is_ok()),
+        (Precondition::NoPause, situation.election().is_some()),
+    ];
+    let unchecked = checks.into_iter().filter(|(_, is_checked)| !is_checked).map(|(it, _)| it);
+    // An operator who fails over manually sees the result of the other steps.
+    let is_automatic = !situation.ns.has_manual_failover();
+    unchecked.filter(|it| is_automatic || *it == Precondition::JournalQuorum).collect()
+}
+
+/// Whether `standby` would find a quorum among the JournalNodes whose addresses remain; `None` if
+/// that is unknown. If a node does not report its state to this poller, the standby's controller may
+/// know that state.
+pub(super) fn finds_journal_quorum(
+    situation: &Situation<'_>,
+    standby: &NameNodeInfo,
+    remains: &dyn Fn(&str) -> bool,
+) -> Option<bool> {
+    let journal = &situation.ns.journal;
+    let is_usable = |node: &JournalNodeInfo| {
+        let Err(error) = &node.state else { return Some(node.is_available()) };
+        let is_stopped = error.kind == PollErrorKind::Refused
+            && !journal.is_written_despite_refusals
+            && situation.ns.journalnode_witness(&node.address).is_none();
+        match standby.controller.host_faults.result_for(&node.address) {
+            Some(AccessResult::Works) => Some(true),
+            Some(AccessResult::NoRpc) => Some(false),
+            _ => is_stopped.then_some(false),
+        }
+    };
+    let nodes = journal.nodes.iter().filter(|node| remains(&node.address));
+    let count = |state| nodes.clone().filter(|node| is_usable(node) == state).count();
+    let needed = majority(journal.nodes.len());
+    match count(Some(true)) {
+        _ if journal.nodes.is_empty() => None,
+        usable if usable >= needed => Some(true),
+        usable => (usable + count(None) < needed).then_some(false),
+    }
+}
+
+/// Returns an obstacle if the standby's controller finds no quorum of JournalNodes, while this
+/// poller cannot tell whether a quorum exists.
+fn missing_journal_quorum(situation: &Situation<'_>, standby: &NameNodeInfo) -> Option<Obstacle> {
+    let quorum = situation.ns.journal_quorum(false);
+    let is_lost = matches!(quorum, JournalQuorum::Unknown | JournalQuorum::NotChecked)
+        && finds_journal_quorum(situation, standby, &|_| true) == Some(false);
+    let id = brief(&standby.id);
+    is_lost.then(|| {
+        Obstacle::known(format!("the host of {id} cannot reach a majority of JournalNodes"))
+    })
 }
 
 /// Returns an obstacle that prevents all NameNodes from taking over.
@@ -99,6 +189,10 @@ fn obstacle(
     active: &NameNodeInfo,
     other: &NameNodeInfo,
 ) -> Option<Obstacle> {
+    let first = missing_journal_quorum(situation, other);
+    if let Some(found) = first.or_else(|| nameservice_obstacle(situation)) {
+        return Some(found);
+    }
     let needs_fencing_test = !waits_for_self_fencing(active, other)
         && !other.skips_fencing_of(active)
         && !situation.ns.has_manual_failover();
@@ -162,8 +256,7 @@ pub(super) fn is_blocked(
     active: &NameNodeInfo,
     other: &NameNodeInfo,
 ) -> bool {
-    let found = nameservice_obstacle(situation).or_else(|| obstacle(situation, active, other));
-    found.is_some_and(|obstacle| obstacle.is_known)
+    obstacle(situation, active, other).is_some_and(|obstacle| obstacle.is_known)
 }
 
 /// Whether `other` can take over even if every fencing method fails, by waiting a few seconds for
