@@ -54,7 +54,7 @@ small_write() {
 can_spare_journalnode() {
   local report
   report="$(in_pod "$pod" journalnode ok-to-stop)" && return
-  [[ "$report" == *'the NameNode is idle'* ]] || { echo "$report"; return 1; }
+  [[ "$(in_pod "$pod" journalnode ok-to-stop --json)" == *'"needs_write":true'* ]] || { echo "$report"; return 1; }
   { sleep 2; small_write; } >/dev/null 2>&1 &
   in_pod "$pod" journalnode ok-to-stop --wait --timeout 200
 }

@@ -23,7 +23,9 @@ pub(super) const RESTART: &str = "hdfs --daemon stop namenode && hdfs --daemon s
 /// Runs a check as the manual does, beside a small write. The write ends before the script does.
 pub(super) fn with_small_write(check: &str) -> String {
     let write = "hdfs dfs -mkdir -p /.ok-to-stop; hdfs dfs -rmdir /.ok-to-stop";
-    format!("{{ if {check} | grep -q 'NameNode is idle'; then {write}; fi; }} | {check} --wait")
+    format!(
+        "{{ if {check} --json | grep -q needs_write.:true; then {write}; fi; }} | {check} --wait"
+    )
 }
 
 pub(super) const SHARED_EDITS: &str = "dfs.namenode.shared.edits.dir";

@@ -4,61 +4,8 @@
 use hadoop_health::model::{
     Health, NameNodeInfo, NameNodeState, NameserviceInfo, PollErrorKind, Polled, Readiness, Writes,
 };
-use hadoop_health::stop::{DataNodeVerdict, StopVerdict};
+use hadoop_health::stop::{DataNodeVerdict, RoleVerdict};
 use hadoop_process::tools::shell::quote;
-use serde::Serialize;
-
-/// The result for one role of the host.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-pub(super) struct RoleVerdict {
-    /// `journalnode`, `zookeeper`, `namenode` or `datanode`.
-    pub(super) role: &'static str,
-    pub(super) nameservice: Option<String>,
-    pub(super) ok_to_stop: bool,
-    /// Whether the host is refused only because something could not be checked.
-    pub(super) unknown: bool,
-    /// Whether a client's write would settle the result.
-    pub(super) needs_write: bool,
-    /// What the cluster would keep without the host.
-    pub(super) summary: String,
-    /// The other servers that do not count, and any other obstacle or warning.
-    pub(super) problems: Vec<String>,
-    /// The command that removes the obstacle, if the NameNode is active and a standby is ready.
-    pub(super) failover: Option<String>,
-    pub(super) not_checked: Vec<String>,
-}
-
-impl RoleVerdict {
-    /// Whether waiting is useless, because the role can be stopped or needs only a failover.
-    pub(super) fn is_settled(&self) -> bool {
-        self.ok_to_stop || self.failover.is_some()
-    }
-}
-
-/// `neighbours` are the journal's other nodes on the same host.
-pub(super) fn journalnode(verdict: &StopVerdict<'_>, neighbours: &[String]) -> RoleVerdict {
-    let journal = &verdict.check.probe.journal;
-    let lost = neighbours.iter().filter(|address| verdict.counts(address)).count();
-    let remaining = verdict.remaining() - lost;
-    let (size, needed) = (verdict.quorum.size, verdict.quorum.majority());
-    let untested = verdict.not_checked().into_iter().map(|why| {
-        format!("whether the active NameNode can write to the other JournalNodes, because {why}")
-    });
-    RoleVerdict {
-        role: "journalnode",
-        nameservice: journal.nameservice.clone(),
-        ok_to_stop: verdict.is_ok() && remaining >= needed,
-        unknown: verdict.is_unknown() && remaining >= needed,
-        needs_write: verdict.needs_write() && remaining >= needed,
-        summary: format!(
-            "Journal {} would keep {remaining} of {size} JournalNodes, and needs {needed}.",
-            journal.id()
-        ),
-        problems: verdict.problems(),
-        failover: None,
-        not_checked: untested.collect(),
-    }
-}
 
 pub(super) fn datanode(nameservice: &str, verdict: Polled<DataNodeVerdict>) -> RoleVerdict {
     let role = RoleVerdict {

@@ -2,9 +2,9 @@
 //! This module does no I/O. Unlike `status`, it counts a server only if its membership is known.
 
 use hadoop_conf::majority;
+use hadoop_health::stop::RoleVerdict;
 use itertools::Itertools;
 
-use super::rules::RoleVerdict;
 use crate::monitor::cluster::{Member, Members, Membership, Voters};
 
 /// Judges the loss of the servers on the host.

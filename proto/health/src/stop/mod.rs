@@ -3,10 +3,12 @@
 //!
 //! `quorum`, `reach_check` and `write_evidence` make the decisions without I/O. `probe`,
 //! `namenodes`, `stop_check` and `writer_reach` collect the evidence. `datanodes` decides whether
-//! a DataNode can be stopped.
+//! a DataNode can be stopped. `command` runs both commands, and `host_verdict` is their output.
 
+mod command;
 mod datanodes;
 mod host;
+mod host_verdict;
 mod namenodes;
 mod probe;
 mod quorum;
@@ -15,8 +17,10 @@ mod stop_check;
 mod write_evidence;
 mod writer_reach;
 
+pub use command::{JournalChecks, Roles, SiteJournals, StopOptions};
 pub use datanodes::{DataNode, DataNodeProbe, DataNodeVerdict};
 pub use host::WantedHost;
+pub use host_verdict::{HostVerdict, JournalVerdict, RoleVerdict};
 pub use namenodes::{NameNodes, RollError};
 pub use probe::QuorumProbe;
 #[cfg(feature = "testing")]

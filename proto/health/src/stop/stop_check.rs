@@ -202,7 +202,7 @@ impl StopVerdict<'_> {
     }
 
     /// Returns the commands for a small write that leaves nothing behind, if a write is needed.
-    pub fn write_command(&self) -> Option<String> {
+    fn write_command(&self) -> Option<String> {
         let path = match &self.check.probe.journal.nameservice {
             Some(nameservice) => format!("hdfs://{nameservice}{TEST_DIRECTORY}"),
             None => TEST_DIRECTORY.to_owned(),

@@ -128,7 +128,7 @@ hadoop_client() {
 write_if_idle() {
   local nameservice path
   for nameservice in $(report_of admin_tool journalnode ok-to-stop --json "$@" | tr '{' '\n' |
-    grep '"needs_write":true' | grep -o '"nameservice":"[^"]*"' | cut -d'"' -f4); do
+    grep '"needs_write":true' | grep -o '"nameservice":"[^"]*"' | cut -d'"' -f4 | sort -u); do
     path="hdfs://$nameservice/.ok-to-stop"
     { hadoop_client dfs -mkdir -p "$path" && hadoop_client dfs -rmdir "$path"; } || echo "Cannot create and delete $path." >&2
   done
