@@ -104,9 +104,7 @@ impl Recorder {
     ) -> Option<Timeline> {
         let mut timeline = self.note(now, unix_time_ms, reason)?;
         complete(&mut timeline.record);
-        if timeline.record.at_ms < unix_time_ms && !timeline.record.is_lower_bound() {
-            timeline.record.mark_as_lower_bound();
-        }
+        timeline.record.why.is_lower_bound |= timeline.record.at_ms < unix_time_ms;
         if self.timelines.len() == MAX_TIMELINES {
             self.timelines.remove(0);
         }
@@ -226,7 +224,7 @@ impl Recorder {
             at_ms: unix_time_ms,
             from: running.from.or(self.ceded.take()),
             to: self.own.clone(),
-            why: running.why,
+            why: running.why.as_str().into(),
             outcome,
             by: self.host.clone(),
             phases: Phases {
@@ -305,7 +303,7 @@ impl fmt::Display for Timeline {
             Outcome::Activated => f.write_str(" done")?,
             Outcome::Failed(why) => write!(f, " failed ({why})")?,
         }
-        let bound = if self.record.is_lower_bound() { "at least " } else { "" };
+        let bound = if self.record.why.is_lower_bound { "at least " } else { "" };
         write!(f, " in {bound}{} ms: ", phases.total_ms)?;
         let Phases { lock_ms, fence_ms, breadcrumb_ms, transition_ms, .. } = phases;
         let parts = [
@@ -370,7 +368,7 @@ mod tests {
         ]);
         let record = &timelines[0].record;
         assert_eq!((record.at_ms, record.phases.total_ms), (200, 200));
-        assert!(record.is_lower_bound());
+        assert!(record.why.is_lower_bound);
     }
 
     #[test]
@@ -395,7 +393,7 @@ mod tests {
         assert_eq!(timeline.record.from, Some(nn2().id));
         assert_eq!(timeline.fenced_by.as_deref(), Some("sshfence"));
         assert_eq!(timeline.record.outcome, Outcome::Activated);
-        assert_eq!(timeline.record.why, "the lock is free");
+        assert_eq!(timeline.record.why.to_string(), "the lock is free");
         assert_eq!(
             timeline.to_string(),
             "failover from ns1/nn2 to ns1/nn1 done in 800 ms: lock 10 ms, fencing 310 ms, \
@@ -479,7 +477,7 @@ mod tests {
             (9_100, Reason::Activated { took: Duration::ZERO }),
         ]);
         let record = &timelines[0].record;
-        assert_eq!((record.why.as_str(), record.phases.total_ms), ("the lock is free", 100));
+        assert_eq!((&*record.why.to_string(), record.phases.total_ms), ("the lock is free", 100));
     }
 
     #[test]

@@ -189,7 +189,7 @@ fn summary(timeline: &Timeline) -> FailoverSummary {
         at_ms: record.at_ms,
         from: record.from.as_ref().map(ToString::to_string),
         to: record.to.to_string(),
-        reason: record.why.clone(),
+        reason: record.why.to_string(),
         fenced_by: timeline.fenced_by.clone(),
         seconds: Duration::from_millis(record.phases.total_ms).as_secs_f64(),
         ok: record.outcome.is_activated(),

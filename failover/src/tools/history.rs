@@ -125,7 +125,7 @@ fn row(record: &FailoverRecord) -> [Cell; 9] {
 }
 
 fn total(record: &FailoverRecord) -> String {
-    let bound = if record.is_lower_bound() { "at least " } else { "" };
+    let bound = if record.why.is_lower_bound { "at least " } else { "" };
     format!("{bound}{}", time(Some(record.phases.total_ms)))
 }
 
@@ -148,7 +148,7 @@ mod tests {
             at_ms: 1_764_044_400_000,
             from: Some(NameNodeId::new("nsd1907", "nn1")),
             to: NameNodeId::new("nsd1907", "nn2"),
-            why: "the lock was free".to_owned(),
+            why: "the lock was free".into(),
             outcome: Outcome::Activated,
             by: "nn02".to_owned(),
             phases: Phases {
@@ -191,7 +191,7 @@ nsd1907, newest first
         assert_eq!(hidden(false), "a: --limit 0 hides all recorded failovers\n");
         assert!(hidden(true).contains(r#""failovers":[]"#));
         let mut unobserved = done.clone();
-        unobserved.mark_as_lower_bound();
+        unobserved.why.is_lower_bound = true;
         assert_eq!(total(&unobserved), "at least 655 ms");
         let style = OutputStyle::default();
         assert_eq!(

@@ -19,7 +19,7 @@ pub(crate) fn failover(at_ms: u64) -> FailoverRecord {
         at_ms,
         from: Some(NameNodeId::new("nsd1907", "nn1")),
         to: NameNodeId::new("nsd1907", "nn2"),
-        why: "the lock was free".to_owned(),
+        why: "the lock was free".into(),
         outcome: Outcome::Activated,
         by: "nn02".to_owned(),
         phases: Phases { total_ms: 700, ..Phases::default() },

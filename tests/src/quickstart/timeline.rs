@@ -105,7 +105,7 @@ mod tests {
             at_ms: KILLED + 700,
             from: Some(NameNodeId::new("nsd1907", "nn1")),
             to: NameNodeId::new("nsd1907", "nn2"),
-            why: "the lock is free".to_owned(),
+            why: "the lock is free".into(),
             outcome: Outcome::Activated,
             by: "nn02".to_owned(),
             phases: Phases {

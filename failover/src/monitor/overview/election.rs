@@ -271,7 +271,7 @@ fn failover(record: FailoverRecord) -> Failover {
         at_ms: record.at_ms,
         from: record.from.map(|from| from.to_string().into()),
         to: record.to.to_string().into(),
-        why: record.why.into(),
+        why: record.why.to_string().into(),
         outcome: match record.outcome {
             ledger::Outcome::Activated => Outcome::Activated,
             ledger::Outcome::Failed(why) => Outcome::Failed(why.into()),

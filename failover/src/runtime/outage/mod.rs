@@ -21,7 +21,7 @@ use vacancy::Vacancy;
 
 use crate::election::{Breadcrumb, Reason};
 use crate::types::{ActiveNode, Health, NameNodeId};
-use crate::zookeeper::ledger::FailoverRecord;
+use crate::zookeeper::ledger::{Explanation, FailoverRecord};
 
 /// The maximum gap between two polls. If a state change falls into a longer gap, its time is
 /// treated as unknown.
@@ -244,9 +244,9 @@ impl OutageTracker {
         }
         let suspended_ms = millis(until.unwrap_or(now).duration_since(since));
         if suspended_ms > record.phases.total_ms {
-            record.why = format!("self-fencing had suspended {}", self.own.id.namenode);
+            let cause = format!("self-fencing had suspended {}", self.own.id.namenode);
+            record.why = Explanation { cause, delays: Vec::new(), is_lower_bound: true };
             record.extend_to(suspended_ms);
-            record.mark_as_lower_bound();
         }
     }
 
@@ -268,13 +268,13 @@ impl OutageTracker {
         // fencing or of a request to step down, and not the cause of the outage.
         let is_cause = outage_ms >= locked_ms && self.requested_at.is_none_or(|at| start < at);
         if let Some(cause) = last.filter(|_| is_cause).and_then(|last| cause(&last)) {
-            record.why = cause;
+            record.why.cause = cause;
         }
         record.extend_to(outage_ms);
-        record.add_delays(&delays);
+        record.why.delays = delays;
         if last.is_none_or(|last| start.duration_since(last.seen_at) > MAX_POLL_GAP) {
             record.limit(outage_ms);
-            record.mark_as_lower_bound();
+            record.why.is_lower_bound = true;
         }
     }
 

@@ -119,7 +119,7 @@ impl Harness {
 #[track_caller]
 fn assert_outage(timeline: &Timeline, seconds: u64, why: &str) {
     let record = &timeline.record;
-    assert_eq!((record.phases.total_ms, record.why.as_str()), (seconds * 1000, why));
+    assert_eq!((record.phases.total_ms, &*record.why.to_string()), (seconds * 1000, why));
 }
 
 #[track_caller]
@@ -210,7 +210,7 @@ fn a_failed_attempt_is_not_chained_across_a_changed_breadcrumb() {
         nn1.at(110).take_lock(first).fail_fencing();
         let timeline = nn1.at(900).take_lock(second).promote();
         assert_lower_bound(&timeline, 1);
-        assert!(!timeline.record.why.contains("attempt"), "{timeline}");
+        assert!(!timeline.record.why.to_string().contains("attempt"), "{timeline}");
     }
 }
 
@@ -243,7 +243,7 @@ fn a_controller_that_starts_during_an_outage_knows_a_lower_bound() {
     nn1.tracker.note_missing_quorum();
     let timeline = nn1.at(20).take_lock(breadcrumb("nn2", 4)).promote();
     assert_lower_bound(&timeline, 21);
-    assert!(timeline.record.why.contains(QUORUM_WAIT), "{timeline}");
+    assert!(timeline.record.why.to_string().contains(QUORUM_WAIT), "{timeline}");
 }
 
 #[test]

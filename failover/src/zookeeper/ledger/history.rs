@@ -5,15 +5,8 @@ use std::collections::VecDeque;
 use hadoop_conf::redact_old_report;
 use serde::{Deserialize, Serialize};
 
+use super::explanation::Explanation;
 use crate::types::{NameNodeId, as_text};
-
-/// The prefix of the list of delays in a failover record's reason. This text and
-/// [`LOWER_BOUND_SUFFIX`] are part of the stored format. They are embedded in the reason so that
-/// earlier releases display them too.
-const DELAYS_PREFIX: &str = " (delayed by ";
-
-/// The suffix that is appended to a failover's reason if its total time is only a lower bound.
-const LOWER_BOUND_SUFFIX: &str = "; the outage may have begun earlier";
 
 /// The longest time for which a failed NameNode is assumed to keep reporting that it is active.
 const MAX_REPORT_LEAD_MS: u64 = 60_000;
@@ -103,7 +96,8 @@ pub struct FailoverRecord {
     #[serde(with = "as_text")]
     pub to: NameNodeId,
     /// The reason for the failover.
-    pub why: String,
+    #[serde(flatten)]
+    pub why: Explanation,
     /// The outcome of the failover.
     pub outcome: Outcome,
     /// The host of the controller that recorded the failover.
@@ -126,20 +120,13 @@ impl FailoverRecord {
     /// Adds the cause and the duration of the outage, as reported by the old active NameNode's
     /// controller. A reported outage that began long before the observed start is ignored, because
     /// it is an earlier outage.
-    pub(crate) fn explain(&mut self, outage_ms: u64, mut cause: String) {
+    pub(crate) fn explain(&mut self, outage_ms: u64, cause: String) {
         let total_ms = self.phases.total_ms;
-        if !self.is_lower_bound() && outage_ms > total_ms.saturating_add(MAX_REPORT_LEAD_MS) {
+        if !self.why.is_lower_bound && outage_ms > total_ms.saturating_add(MAX_REPORT_LEAD_MS) {
             return;
         }
-        let is_lower_bound = self.is_lower_bound() && outage_ms < total_ms;
-        let why = self.why.strip_suffix(LOWER_BOUND_SUFFIX).unwrap_or(&self.why);
-        let delays = why.rfind(DELAYS_PREFIX).and_then(|at| why.get(at..)).unwrap_or_default();
-        // Truncate the cause, to leave room for the list of delays and the suffix that follow it.
-        shorten(&mut cause, History::MAX_TEXT_BYTES / 2);
-        self.why = cause + delays;
-        if is_lower_bound {
-            self.mark_as_lower_bound();
-        }
+        self.why.cause = cause;
+        self.why.is_lower_bound &= outage_ms < total_ms;
         self.extend_to(outage_ms);
     }
 
@@ -150,23 +137,6 @@ impl FailoverRecord {
         let unseen_ms = outage_ms.saturating_sub(phases.total_ms);
         phases.lock_ms = Some(phases.lock_ms.unwrap_or(0) + unseen_ms);
         phases.total_ms += unseen_ms;
-    }
-
-    /// Appends the conditions that prolonged the outage to the failover's reason.
-    pub(crate) fn add_delays(&mut self, delays: &[String]) {
-        if !delays.is_empty() {
-            self.why += &format!("{DELAYS_PREFIX}{})", delays.join(", "));
-        }
-    }
-
-    /// Records that the start of the outage is unknown. Call this after [`Self::add_delays`].
-    pub(crate) fn mark_as_lower_bound(&mut self) {
-        self.why += LOWER_BOUND_SUFFIX;
-    }
-
-    /// Whether the outage may have been longer than the total time.
-    pub(crate) fn is_lower_bound(&self) -> bool {
-        self.why.ends_with(LOWER_BOUND_SUFFIX)
     }
 
     /// Shortens the recorded wait for the lock, to exclude the time in which the old active
@@ -190,7 +160,7 @@ impl FailoverRecord {
 
     /// Returns the record with its text fields truncated to this length, in bytes.
     pub(crate) fn shortened(mut self, limit_bytes: usize) -> Self {
-        let texts = [Some(&mut self.why), Some(&mut self.by), self.fencing.as_mut()];
+        let texts = [Some(&mut self.why.cause), Some(&mut self.by), self.fencing.as_mut()];
         texts.into_iter().flatten().for_each(|text| shorten(text, limit_bytes));
         if let Outcome::Failed(why) = &mut self.outcome {
             shorten(why, limit_bytes);
@@ -256,7 +226,7 @@ mod tests {
             at_ms,
             from: Some(NameNodeId::new("ns", "nn1")),
             to: NameNodeId::new("ns", "nn2"),
-            why: "the lock was free".to_owned(),
+            why: "the lock was free".into(),
             outcome: Outcome::Activated,
             by: "nn02".to_owned(),
             phases: Phases { total_ms: 640, fence_ms: Some(410), ..Phases::default() },
@@ -295,7 +265,7 @@ mod tests {
     fn an_attempt_is_stored_once_even_if_a_retry_knows_its_cause() {
         let mut history = History::default();
         assert!(history.add(record(1)));
-        assert!(!history.add(FailoverRecord { why: "nn1 failed".to_owned(), ..record(1) }));
+        assert!(!history.add(FailoverRecord { why: "nn1 failed".into(), ..record(1) }));
     }
 
     #[test]
@@ -323,10 +293,8 @@ mod tests {
 
     fn delayed(is_lower_bound: bool) -> FailoverRecord {
         let mut record = record(1);
-        record.add_delays(&["2 failed attempts".to_owned()]);
-        if is_lower_bound {
-            record.mark_as_lower_bound();
-        }
+        record.why.delays = vec!["2 failed attempts".to_owned()];
+        record.why.is_lower_bound = is_lower_bound;
         record
     }
 
@@ -335,13 +303,13 @@ mod tests {
         for (is_lower_bound, outage_ms) in [(false, 1_000), (true, 900_000)] {
             let mut record = delayed(is_lower_bound);
             record.explain(outage_ms, "nn1 failed".to_owned());
-            assert_eq!(record.why, "nn1 failed (delayed by 2 failed attempts)");
+            assert_eq!(record.why.to_string(), "nn1 failed (delayed by 2 failed attempts)");
             assert_eq!(record.phases.total_ms, outage_ms);
         }
         let mut record = delayed(true);
         record.explain(100, "x".repeat(10_000));
         let stored = record.shortened(History::MAX_TEXT_BYTES);
-        assert!(stored.is_lower_bound() && stored.phases.total_ms == 640, "{stored:?}");
+        assert!(stored.why.is_lower_bound && stored.phases.total_ms == 640, "{stored:?}");
     }
 
     #[test]
@@ -352,17 +320,18 @@ mod tests {
     }
 
     #[test]
-    fn delays_and_lower_bounds_need_no_new_json_keys() {
+    fn earlier_releases_find_the_delays_and_the_lower_bound_in_the_reason() {
         let mut history = History::default();
         history.add(delayed(true));
         let expected = concat!(
             r#"{"at_ms":1,"from":"ns/nn1","to":"ns/nn2","why":"the lock was free (delayed by 2 "#,
-            r#"failed attempts); the outage may have begun earlier","outcome":"activated","#,
+            r#"failed attempts); the outage may have begun earlier","#,
+            r#""delays":["2 failed attempts"],"is_lower_bound":true,"outcome":"activated","#,
             r#""by":"nn02","phases":{"lock_ms":null,"fence_ms":410,"breadcrumb_ms":null,"#,
             r#""transition_ms":null,"total_ms":640},"fencing":"sshfence: killed"}"#,
         );
         assert_eq!(history.text().trim_end(), expected);
-        assert!(history.latest_first()[0].is_lower_bound());
+        assert!(history.latest_first()[0].why.is_lower_bound);
     }
 
     #[test]
@@ -390,12 +359,19 @@ mod tests {
             let outcome = Outcome::Failed(long());
             let by = long();
             let fencing = Some(long());
-            history.add(FailoverRecord { why: long(), outcome, by, fencing, ..record(at) });
+            history.add(FailoverRecord {
+                why: long().as_str().into(),
+                outcome,
+                by,
+                fencing,
+                ..record(at)
+            });
             assert!(history.text().len() <= History::MAX_BYTES);
         }
         let latest = &history.latest_first()[0];
         assert_eq!(latest.at_ms, 99);
-        assert!(latest.why.ends_with('…') && latest.why.len() <= History::MAX_TEXT_BYTES);
+        let why = latest.why.to_string();
+        assert!(why.ends_with('…') && why.len() <= History::MAX_TEXT_BYTES);
     }
 
     #[test]

@@ -25,10 +25,12 @@
 //! transaction that also checks the breadcrumb. During an outage of ZooKeeper, a controller keeps
 //! the pause state that it read last.
 
+mod explanation;
 mod history;
 mod requests;
 mod store;
 
+pub use explanation::Explanation;
 pub use history::{FailoverRecord, History, Outcome, Phases};
 pub use requests::{Confirmation, LedgerError, NameNodeFailure, OperatorRequests, Pause};
 pub use store::ZooKeeperLedger;

@@ -16,7 +16,7 @@ fn fc_023_healthy_namenode_becomes_active_after_lock_and_breadcrumb() {
         assert_eq!(world.breadcrumb().unwrap().data, data);
         let timeline = node.failover().await;
         assert_eq!((timeline.from, timeline.outcome), (None, Outcome::Activated));
-        assert_eq!(timeline.why, "this node joined the election");
+        assert_eq!(timeline.why.to_string(), "this node joined the election");
     });
 }
 

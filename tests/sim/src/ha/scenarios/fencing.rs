@@ -149,7 +149,7 @@ fn a_starting_node_is_not_killed() {
         let done = node.failover_that(|record| record.outcome.is_activated()).await;
         assert!(done.phases.total_ms + 10 >= done.at_ms - timeline.at_ms, "{done:?}");
         assert!(
-            done.why.contains("failed attempt") && done.why.contains("begun earlier"),
+            done.why.to_string().contains("failed attempt") && done.why.is_lower_bound,
             "{done:?}"
         );
     });
