@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use clap::Args;
 use hadoop_health::model::{
-    Archive, Condition, Health, Level, NameNodeInfo, NameserviceInfo, PollError, Polled, Readiness,
+    Archive, Condition, Health, Level, NameNodeInfo, NameserviceInfo, PollError, PollErrorKind,
+    Polled, Readiness,
 };
 use hadoop_process::logging::without_error_codes;
 use hadoop_process::tools::ToolExit;
@@ -146,6 +147,10 @@ fn headline(info: &NameserviceInfo, style: OutputStyle) -> String {
 /// instead.
 fn fault<T>(fact: &Polled<T>) -> Option<&PollError> {
     fact.as_ref().err().filter(|error| error.is_fault())
+}
+
+fn is_refused<T>(fact: &Polled<T>) -> bool {
+    fact.as_ref().is_err_and(|error| error.kind == PollErrorKind::Refused)
 }
 
 fn health_error(node: &NameNodeInfo) -> Option<&str> {
@@ -354,6 +359,7 @@ fn namenode(node: &NameNodeInfo) -> Value {
         "address": node.address,
         "state": node.role.as_ref().ok(),
         "state_error": node.role.as_ref().err().map(|error| &error.message),
+        "refuses_connections": is_refused(&node.role),
         "ready": node.readiness.is_ok().then(|| not_ready_reason(node).is_none()),
         "not_ready_reason": not_ready_reason(node),
         "safe_mode": node.known_safe_mode().map(|_| true),
@@ -363,6 +369,7 @@ fn namenode(node: &NameNodeInfo) -> Value {
         "health_error": health_error(node),
         "controller_listens": node.controller.listens.is_ok(),
         "controller_error": fault(&node.controller.listens).map(|error| &error.message),
+        "controller_refuses_connections": is_refused(&node.controller.listens),
         "controller_java": node.controller.program().map(|_| node.controller.is_hadoop()),
         "controller_version": node.controller.version,
         "self_fencing": node.controller.has_self_fencing(),

@@ -95,7 +95,11 @@ pub(super) async fn run(context: &Context, options: &DoctorArgs) -> anyhow::Resu
     let skipped = configuration::skipped_nameservices(&context.conf);
     let files = site_files::check(&local_controller_conf(&context.conf));
     let findings = [files, start, foreign, skipped, examinations].concat();
-    Ok(finding::report("zkfc-rs", &findings, options.json))
+    // The script `reload-zkfc-rs` refuses a reload on a host without a NameNode.
+    let is_polled =
+        |id: &NameNodeId| snapshot.nameservices.iter().any(|ns| *ns.info.name == *id.nameservice);
+    let local = context.local().filter(is_polled).map(|id| id.to_string());
+    Ok(finding::report("zkfc-rs", &findings, options.json, &[("local_namenode", local.into())]))
 }
 
 async fn examine(

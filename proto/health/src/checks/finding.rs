@@ -131,17 +131,23 @@ impl fmt::Display for Verdict {
     }
 }
 
-/// Prints the findings to standard output. The exit status shows whether any finding is bad.
-pub fn report(program: &str, findings: &[Finding], as_json: bool) -> ToolExit {
+/// Prints the findings to standard output. The exit status shows whether any finding is bad. The
+/// JSON object also has the keys in `facts`.
+pub fn report(
+    program: &str,
+    findings: &[Finding],
+    as_json: bool,
+    facts: &[(&str, Value)],
+) -> ToolExit {
     let is_bad = findings.iter().any(|finding| finding.verdict == Verdict::Bad);
     let exit = if is_bad { ToolExit::Found } else { ToolExit::Clean };
-    exit.after_output(program, print(findings, as_json))
+    exit.after_output(program, print(findings, as_json, facts))
 }
 
-fn print(findings: &[Finding], as_json: bool) -> io::Result<()> {
+fn print(findings: &[Finding], as_json: bool, facts: &[(&str, Value)]) -> io::Result<()> {
     let mut out = io::stdout().lock();
     match as_json {
-        true => writeln!(out, "{}", to_json(findings))?,
+        true => writeln!(out, "{}", to_json(findings, facts))?,
         false => write!(out, "{}", render(findings, OutputStyle::of_stdout()))?,
     }
     out.flush()
@@ -204,7 +210,7 @@ fn row(finding: &Finding) -> [Cell; 4] {
 }
 
 /// Returns the findings as JSON, for scripts.
-fn to_json(findings: &[Finding]) -> Value {
+fn to_json(findings: &[Finding], facts: &[(&str, Value)]) -> Value {
     let rows = findings.iter().map(|finding| {
         json!({
             "part": finding.area,
@@ -215,7 +221,8 @@ fn to_json(findings: &[Finding]) -> Value {
         })
     });
     let all_well = !findings.iter().any(|finding| finding.verdict == Verdict::Bad);
-    json!({ "all_well": all_well, "findings": rows.collect::<Vec<_>>() })
+    let own = [("all_well", all_well.into()), ("findings", rows.collect())];
+    own.into_iter().chain(facts.iter().cloned()).collect()
 }
 
 #[cfg(test)]
@@ -267,7 +274,7 @@ What to do
 3 checked: 2 bad, 0 doubtful, 0 unknown
 ";
         assert_eq!(render(&findings, OutputStyle::default()), expected);
-        assert_eq!(to_json(&findings)["all_well"], false);
+        assert_eq!(to_json(&findings, &[])["all_well"], false);
         assert_eq!(Finding::good("names", "nn\u{1b}[2J", "").subject, "nn\\u{1b}[2J");
     }
 }
