@@ -380,17 +380,11 @@ impl LeaseKeeper {
     pub(super) async fn poll_forever(&self) {
         let epochs = self.whenever_needed(|| async {
             let Some(nodes) = self.enforcer.journal_nodes() else { return };
-            let Some(journal) = self.leased_journal(&nodes).await else { return };
-            let requested_at = since_boot();
-            // A running NameNode must not wait for a silent node. A suspended NameNode does,
-            // because the slowest node may be the only one that knows of a higher epoch.
-            let renew_early = |epochs: &Epochs| {
-                if self.enforcer.suspension().is_none() {
-                    self.enforcer.record_epochs(requested_at, &journal.nodes(), epochs);
-                }
+            let is_running = || self.enforcer.suspension().is_none();
+            let record = |requested_at, polled: &[String], epochs: &Epochs| {
+                self.enforcer.record_epochs(requested_at, polled, epochs);
             };
-            let epochs = journal.promised_epochs(CALL_TIMEOUT, renew_early).await;
-            self.enforcer.record_epochs(requested_at, &journal.nodes(), &epochs);
+            self.poll_epochs(&nodes, is_running, record).await;
         });
         // Another controller may have made the NameNode standby.
         let state = self.whenever_needed(|| async {
@@ -417,17 +411,33 @@ impl LeaseKeeper {
 
     /// Polls the JournalNodes for a lease that this process does not enforce yet.
     pub(super) async fn renew_copy(&self, leased: &mut LeasedNameNode) {
-        let Some(journal) = self.leased_journal(&leased.journal_nodes).await else { return };
+        let is_running = !leased.lease.is_suspended();
+        let lease = Mutex::new(&mut leased.lease);
+        let record = |requested_at, _: &[String], epochs: &Epochs| {
+            lease.lock().record_epochs(requested_at, epochs);
+        };
+        self.poll_epochs(&leased.journal_nodes, || is_running, record).await;
+    }
+
+    /// Polls the JournalNodes of a lease once. `record` receives the time of the request, the polled
+    /// nodes and their epochs.
+    async fn poll_epochs(
+        &self,
+        nodes: &[String],
+        is_running: impl Fn() -> bool,
+        record: impl Fn(Duration, &[String], &Epochs),
+    ) {
+        let Some(journal) = self.leased_journal(nodes).await else { return };
         let requested_at = since_boot();
-        let (is_running, lease) = (!leased.lease.is_suspended(), Mutex::new(&mut leased.lease));
-        let record = |epochs: &Epochs| lease.lock().record_epochs(requested_at, epochs);
-        // As in the regular polls, only a suspended NameNode waits for the slowest node.
+        // A running NameNode must not wait for a silent node. A suspended NameNode does, because the
+        // slowest node may be the only one that knows of a higher epoch.
         let renew_early = |epochs: &Epochs| {
-            if is_running {
-                record(epochs);
+            if is_running() {
+                record(requested_at, &journal.nodes(), epochs);
             }
         };
-        record(&journal.promised_epochs(CALL_TIMEOUT, renew_early).await);
+        let epochs = journal.promised_epochs(CALL_TIMEOUT, renew_early).await;
+        record(requested_at, &journal.nodes(), &epochs);
     }
 
     /// Returns clients for the JournalNodes of the lease. A lease that was adopted from another
