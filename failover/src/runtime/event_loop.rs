@@ -4,20 +4,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hadoop_process::task;
-use hadoop_process::tools::time::now_ms;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until, timeout};
-use tracing::{debug, info, warn};
+use tracing::{debug, warn};
 
 use self::operator_requests::caller_of;
 use super::Mailbox;
 use super::commands::Executor;
 use super::decision_log::log_decision;
 use super::handle::Input;
+use super::history::{ActiveSession, HistoryObserver};
 use super::ledger_writer::LedgerWriter;
 use super::namenodes::NameNodes;
-use super::outage::{Observation, OutageTracker};
-use super::recorder::Recorder;
 use super::snapshot::SharedSnapshot;
 use super::timers::Timers;
 use crate::election::{
@@ -25,8 +23,8 @@ use crate::election::{
 };
 use crate::namenode::{HealthReport, TimedOutCheck};
 use crate::self_fencing::ElectionState;
-use crate::types::{ActiveNode, Health, ServiceState};
-use crate::zookeeper::ledger::{FailoverRecord, NameNodeFailure, Pause};
+use crate::types::{ActiveNode, ServiceState};
+use crate::zookeeper::ledger::Pause;
 use crate::zookeeper::{ZooKeeperLock, ZooKeeperSession};
 
 /// The timeout for closing sessions and replying to callers at shutdown.
@@ -41,19 +39,14 @@ pub struct EventLoop {
     received: mpsc::UnboundedReceiver<Input>,
     health: Option<mpsc::Receiver<HealthReport>>,
     executor: Executor,
-    recorder: Recorder,
-    outage: OutageTracker,
+    history: HistoryObserver,
     latest: SharedSnapshot,
     ledger: LedgerWriter,
     timers: Timers,
-    /// Whether a health check has timed out since the last health report, and the engine has
-    /// counted that as a failure.
-    has_timed_out: bool,
     /// The holder of the lock, as last read.
     lock_holder: Option<ActiveNode>,
     /// The time at which the last `transitionToActive` was requested.
     promoted_at: Option<Instant>,
-    is_stopping: bool,
     ended: Option<ControllerExit>,
 }
 
@@ -78,7 +71,7 @@ impl EventLoop {
             parts.namenodes.settings.health.rpc_timeout + parts.session_timeout * 2;
         Self {
             engine,
-            outage: OutageTracker::new(own.clone(), detection_timeout),
+            history: HistoryObserver::new(&own, detection_timeout, inputs.clone()),
             received,
             health: Some(parts.health),
             executor: Executor::new(
@@ -87,14 +80,11 @@ impl EventLoop {
                 inputs.clone(),
                 own.encode().into(),
             ),
-            recorder: Recorder::new(own.id.clone(), own.hostname.clone()),
             latest,
             ledger: LedgerWriter::new(inputs, parts.paused),
             timers: Timers::new(start, parts.session_timeout, parts.longest_turn),
-            has_timed_out: false,
             lock_holder: None,
             promoted_at: None,
-            is_stopping: false,
             own,
             ended: None,
         }
@@ -145,9 +135,7 @@ impl EventLoop {
                 {
                     self.executor.calls.remove(call);
                 }
-                if matches!(input, Event::Suspended | Event::SuspensionEnded) {
-                    self.outage.note_suspension(Instant::now(), input == Event::Suspended);
-                }
+                self.history.observe_event(&input);
                 self.handle(input);
             }
             Input::ScriptStarting(reply) => {
@@ -163,8 +151,8 @@ impl EventLoop {
             Input::LockRead(holder) => self.set_lock_holder(holder),
             Input::OperatorRequests(requests) => self.apply_operator_requests(requests),
             Input::Confirmed(confirmation) => self.confirmed(confirmation),
-            Input::Unwritten(record) => self.ledger.keep(record),
-            Input::Amended(record) => self.amend(record),
+            Input::Unwritten(record) => self.history.keep(record),
+            Input::Amended(record) => self.history.amend(record, &self.latest),
             Input::Health(report) => self.health_reported(report),
             Input::Woken => self.woken(),
         }
@@ -183,7 +171,7 @@ impl EventLoop {
         if self.engine.status().connected
             && let Some(session) = self.executor.sessions.current()
         {
-            self.ledger.write(session.as_ref());
+            self.history.write(session.as_ref());
         }
         self.use_confirmation();
     }
@@ -229,7 +217,7 @@ impl EventLoop {
         if !output.commands.iter().any(|command| matches!(command, Command::DetachSession(_))) {
             self.update_self_fencing();
         } else if was_connected && let Some(session) = self.executor.sessions.current() {
-            self.ledger.write(session.as_ref());
+            self.history.write(session.as_ref());
         }
         for command in output.commands {
             self.carry_out(command);
@@ -258,12 +246,8 @@ impl EventLoop {
 
     fn note(&mut self, now: Time, call: Option<CallId>, reason: &Reason) {
         log_decision(&self.own.id, &self.session_name(), call, reason);
-        match reason {
-            Reason::NoJournalQuorum(_) => self.outage.note_missing_quorum(),
-            Reason::UnreportedLockChange => {
-                self.latest.change(|snapshot| snapshot.unreported_lock_changes += 1);
-            }
-            _ => {}
+        if matches!(reason, Reason::UnreportedLockChange) {
+            self.latest.change(|snapshot| snapshot.unreported_lock_changes += 1);
         }
         if let Reason::NotFenced { why, .. }
         | Reason::BadBreadcrumb { mismatch: why, .. }
@@ -271,72 +255,23 @@ impl EventLoop {
         {
             self.latest.change(|snapshot| snapshot.stuck_reason.clone_from(why));
         }
-        self.is_stopping |= matches!(reason, Reason::Stopping { .. });
-        // The outage begins only if the NameNode really steps down.
-        if self.is_stopping && matches!(reason, Reason::Demoting) {
-            let why = format!("the controller of {} was stopped", self.own.id.namenode);
-            self.note_failure(Some((why, Duration::ZERO)));
-        }
-        let instant = Instant::now();
-        self.outage.note_decision(instant, reason);
-        let unix_time_ms = now_ms();
-        let complete = |record: &mut FailoverRecord| {
-            let age = Duration::from_millis(unix_time_ms.saturating_sub(record.at_ms));
-            let ended = instant.checked_sub(age).unwrap_or(instant);
-            self.outage.complete(ended, &self.executor.namenodes.activities(), record);
-        };
-        let Some(timeline) = self.recorder.note_with(now, unix_time_ms, reason, complete) else {
-            return;
-        };
-        info!(namenode = %self.own.id, "{timeline}");
-        self.ledger.add(&timeline);
+        self.history.observe_decision(now, reason, &self.executor.namenodes, self.active_session());
     }
 
-    fn amend(&mut self, record: FailoverRecord) {
-        if let Some(timeline) = self.recorder.amend(record) {
-            info!(
-                namenode = %self.own.id,
-                "updated the failover record with the report from the old active NameNode's \
-                 controller: {timeline}"
-            );
-            self.latest.change(|snapshot| snapshot.copy_failovers(&self.recorder));
-        }
-    }
-
-    /// Records a failure of the local NameNode in ZooKeeper, or clears the record if `failure` is
-    /// `None`. Does nothing unless the NameNode is active.
-    fn note_failure(&self, failure: Option<(String, Duration)>) {
+    fn active_session(&self) -> ActiveSession {
         let is_active = self.engine.status().service_state == ServiceState::Active;
-        let Some(session) = self.executor.sessions.current().filter(|_| is_active) else {
-            return;
-        };
-        let failure = failure.map(|(why, noticed)| NameNodeFailure {
-            namenode: self.own.id.clone(),
-            why,
-            noticed_ms: noticed.as_millis() as u64,
-        });
-        task::spawn(async move {
-            if let Err(problem) = session.ledger().note_failure(failure).await {
-                debug!(
-                    "cannot record the state of the NameNode for the failover history: {problem}"
-                );
-            }
-        });
+        self.executor.sessions.current().filter(|_| is_active)
     }
 
     fn publish(&self) {
         let now = self.timers.at(Instant::now());
-        let ongoing = self.recorder.ongoing(now, now_ms());
-        let peers = self.executor.namenodes.activities();
-        let no_active_since = self.outage.start(Instant::now(), &peers);
+        let publish_history = self.history.publisher(now, &self.executor.namenodes);
         self.latest.change(|snapshot| {
-            snapshot.ongoing = ongoing;
             snapshot.breadcrumb_written = self.promoted_at;
-            snapshot.no_active_since = no_active_since;
             snapshot.status = self.engine.status();
             snapshot.session = self.executor.sessions.current_with_start();
             snapshot.has_lost_session = self.engine.has_lost_session();
-            snapshot.note_failovers(&self.recorder);
+            publish_history(snapshot);
         });
     }
 
@@ -353,7 +288,7 @@ impl EventLoop {
         // Dropping the calls cancels fencing and transitions, and terminates their child processes.
         self.executor.calls.clear();
         let closed = timeout(SHUTDOWN_TIMEOUT, self.executor.sessions.closed());
-        if let (Err(_), ()) = tokio::join!(closed, self.ledger.flush()) {
+        if let (Err(_), ()) = tokio::join!(closed, self.history.flush()) {
             warn!("timed out waiting for ZooKeeper to confirm that the session is closed");
         }
         ended
@@ -387,14 +322,7 @@ impl EventLoop {
             let why = "the health monitor has terminated".to_owned();
             return self.handle(Event::HealthMonitorFailed(why));
         };
-        // The health monitor has no record of which timeouts the engine counted as failures.
-        if report.changed || self.has_timed_out {
-            let what = format!("{} failed: {}", self.own.id.namenode, report.why);
-            let is_well = report.health == Health::Healthy;
-            self.note_failure((!is_well).then_some((what, report.detected_after)));
-        }
-        self.has_timed_out = false;
-        self.observe_own(&report);
+        self.history.observe_health(&report, self.active_session());
         self.latest.change(|snapshot| {
             (snapshot.health_reason, snapshot.health_reported_at) = (report.why, Instant::now());
         });
@@ -405,26 +333,11 @@ impl EventLoop {
         self.handle(Event::Health(report.health));
     }
 
-    fn observe_own(&mut self, report: &HealthReport) {
-        let now = Instant::now();
-        if let Some(state) = report.state {
-            self.outage.observe_own(now, Observation::of_state(state));
-        } else if report.health == Health::NotResponding {
-            let failed_at = now.checked_sub(report.detected_after).unwrap_or(now);
-            self.outage.observe_own(failed_at, Observation::Down);
-        }
-    }
-
     fn check_timed_out(&mut self, check: TimedOutCheck) {
         let since = self.timers.at(check.since);
         if self.engine.counts_timeout(since) {
-            self.outage.observe_own(check.since, Observation::Down);
             // The failure must be recorded before the engine closes the session.
-            if !std::mem::replace(&mut self.has_timed_out, true) {
-                let what = format!("{} failed: {}", self.own.id.namenode, check.why);
-                warn!(namenode = %self.own.id, "{what}");
-                self.note_failure(Some((what, check.since.elapsed())));
-            }
+            self.history.observe_timeout(&check, self.active_session());
             self.latest.change(|snapshot| snapshot.health_reason = check.why);
         }
         self.handle(Event::HealthCheckTimedOut { since });
@@ -440,22 +353,12 @@ impl EventLoop {
 
     fn answered(&mut self, call: CallId, answer: Answer, tried: Option<String>) {
         self.executor.calls.remove(&call);
-        if let Some(tried) = tried {
-            self.recorder.note_fencing(tried);
-        }
+        let own_session = self.executor.sessions.current().map(|session| session.id());
+        self.history.observe_answer(&answer, tried, own_session);
         match &answer {
-            Answer::LockOwner(Ok(owner)) => {
-                let own = self.executor.sessions.current().map(|session| session.id());
-                if owner.is_some() && *owner != own {
-                    self.outage.note_other_holder();
-                }
-                self.read_holder(owner.is_some());
-            }
+            Answer::LockOwner(Ok(owner)) => self.read_holder(owner.is_some()),
             Answer::Breadcrumb(Ok(read)) => {
                 self.ledger.breadcrumb = read.as_ref().map(|breadcrumb| breadcrumb.version);
-                if self.outage.note_breadcrumb(Instant::now(), read.as_ref()) {
-                    self.ledger.forget_last();
-                }
             }
             _ => {}
         }

@@ -12,6 +12,7 @@ mod divergence;
 mod event_loop;
 mod fence_attempt;
 mod handle;
+mod history;
 mod ledger_writer;
 mod namenodes;
 mod outage;
