@@ -12,8 +12,8 @@ use tokio_util::task::AbortOnDropHandle;
 use super::divergence::DivergenceWatch;
 use super::fence_attempt::Fencing;
 use super::handle::{Input, Inputs, Reply};
-use super::ledger_writer;
 use super::namenodes::{NameNodes, PromotionError};
+use super::operator_watch;
 use super::sessions::{Sessions, mark, read_held_lock};
 use super::takeover_delay::TakeoverDelay;
 use crate::clock::since_boot;
@@ -253,7 +253,7 @@ impl Executor {
             if let Ok(Some(breadcrumb)) = &read
                 && is_stuck
             {
-                ledger_writer::take_confirmation(session.ledger(), breadcrumb.version, &inputs)
+                operator_watch::take_confirmation(session.ledger(), breadcrumb.version, &inputs)
                     .await;
             }
             if let Ok(Some(state)) = own {

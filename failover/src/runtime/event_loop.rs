@@ -14,8 +14,8 @@ use super::commands::Executor;
 use super::decision_log::log_decision;
 use super::handle::Input;
 use super::history::{ActiveSession, HistoryObserver};
-use super::ledger_writer::LedgerWriter;
 use super::namenodes::NameNodes;
+use super::operator_watch::OperatorWatch;
 use super::snapshot::SharedSnapshot;
 use super::timers::Timers;
 use crate::election::{
@@ -41,7 +41,7 @@ pub struct EventLoop {
     executor: Executor,
     history: HistoryObserver,
     latest: SharedSnapshot,
-    ledger: LedgerWriter,
+    operators: OperatorWatch,
     timers: Timers,
     /// The holder of the lock, as last read.
     lock_holder: Option<ActiveNode>,
@@ -81,7 +81,7 @@ impl EventLoop {
                 own.encode().into(),
             ),
             latest,
-            ledger: LedgerWriter::new(inputs, parts.paused),
+            operators: OperatorWatch::new(inputs, parts.paused),
             timers: Timers::new(start, parts.session_timeout, parts.longest_turn),
             lock_holder: None,
             promoted_at: None,
@@ -93,7 +93,7 @@ impl EventLoop {
     /// Runs until the controller is stopped or fails. `turned` is called on each iteration.
     pub async fn run(mut self, mut turned: impl FnMut()) -> ControllerExit {
         let _watch = self.executor.namenodes.watch_peers();
-        if let Some(paused) = self.ledger.operator_requests.paused.clone() {
+        if let Some(paused) = self.operators.operator_requests.paused.clone() {
             self.handle(Event::Pause { caller: caller_of(&paused.by, &paused.why) });
         }
         loop {
@@ -303,7 +303,7 @@ impl EventLoop {
                 let owner = session.id();
                 let timeout = session.timeout();
                 let contact = self.timers.at(session.last_contact().into());
-                self.ledger.follow(session.ledger());
+                self.operators.follow(session.ledger());
                 self.executor.takeover_delay.note_contact(session.last_contact().into(), timeout);
                 self.executor.sessions.opened(no, session);
                 self.timers.set_session_timeout(timeout);
@@ -358,7 +358,7 @@ impl EventLoop {
         match &answer {
             Answer::LockOwner(Ok(owner)) => self.read_holder(owner.is_some()),
             Answer::Breadcrumb(Ok(read)) => {
-                self.ledger.breadcrumb = read.as_ref().map(|breadcrumb| breadcrumb.version);
+                self.operators.breadcrumb = read.as_ref().map(|breadcrumb| breadcrumb.version);
             }
             _ => {}
         }

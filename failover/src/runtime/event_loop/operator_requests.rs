@@ -8,9 +8,9 @@ use crate::zookeeper::ledger::{Confirmation, OperatorRequests};
 
 impl EventLoop {
     pub(super) fn apply_operator_requests(&mut self, operator_requests: OperatorRequests) {
-        let was_paused = self.ledger.operator_requests.paused.is_some();
+        let was_paused = self.operators.operator_requests.paused.is_some();
         let paused = operator_requests.paused.clone();
-        self.ledger.operator_requests = operator_requests;
+        self.operators.operator_requests = operator_requests;
         match paused {
             Some(paused) if !was_paused => {
                 self.handle(Event::Pause { caller: caller_of(&paused.by, &paused.why) });
@@ -23,14 +23,14 @@ impl EventLoop {
     /// Claims an operator's fencing confirmation. A confirmation can be used only once, so this
     /// node claims it only when it is needed.
     pub(super) fn use_confirmation(&mut self) {
-        let Some(confirmation) = &self.ledger.operator_requests.confirmation else {
+        let Some(confirmation) = &self.operators.operator_requests.confirmation else {
             return;
         };
         let stuck = self.engine.status().stuck;
         if stuck.is_some_and(|stuck| stuck.node.id == confirmation.namenode)
             && let Some(session) = self.executor.sessions.current()
         {
-            self.ledger.take_confirmation(session.ledger());
+            self.operators.take_confirmation(session.ledger());
         }
     }
 

@@ -13,7 +13,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The background tasks that read and claim the operators' requests in the ledger. A failure is
 /// logged and may be retried, but never stops the controller.
-pub(super) struct LedgerWriter {
+pub(super) struct OperatorWatch {
     inputs: Inputs,
     /// The operator requests that have been passed to the engine.
     pub(super) operator_requests: OperatorRequests,
@@ -23,7 +23,7 @@ pub(super) struct LedgerWriter {
     taking: Option<AbortOnDropHandle<()>>,
 }
 
-impl LedgerWriter {
+impl OperatorWatch {
     pub(super) fn new(inputs: Inputs, paused: Option<Pause>) -> Self {
         Self {
             inputs,
