@@ -5,6 +5,7 @@
 #![allow(unreachable_pub, clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod released;
+mod unit_scripts;
 mod watchdog;
 
 use std::fmt::Write as _;
