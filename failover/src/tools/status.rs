@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use clap::Args;
 use hadoop_health::model::{
-    Archive, Condition, Health, Level, NameNodeInfo, NameserviceInfo, PollError, Polled, Readiness,
+    Archive, Condition, Health, Level, NameNodeInfo, NameserviceInfo, PollError, PollErrorKind,
+    Polled, Readiness,
 };
 use hadoop_process::logging::without_error_codes;
 use hadoop_process::tools::ToolExit;
@@ -146,6 +147,10 @@ fn headline(info: &NameserviceInfo, style: OutputStyle) -> String {
 /// instead.
 fn fault<T>(fact: &Polled<T>) -> Option<&PollError> {
     fact.as_ref().err().filter(|error| error.is_fault())
+}
+
+fn is_refused<T>(fact: &Polled<T>) -> bool {
+    fact.as_ref().is_err_and(|error| error.kind == PollErrorKind::Refused)
 }
 
 fn health_error(node: &NameNodeInfo) -> Option<&str> {
@@ -296,7 +301,10 @@ fn controllers(info: &NameserviceInfo) -> Option<String> {
 }
 
 fn members(members: &Members) -> String {
-    let seen = members.seen.iter().map(|member| format!("{} {}", member.address, member.word()));
+    let seen = members.seen.iter().map(|member| {
+        let note = if members.is_removed(member) { " without a vote" } else { "" };
+        format!("{} {}{note}", member.address, member.word())
+    });
     format!(
         "  ZooKeeper   {}; {} of {} voters serving, {} needed",
         seen.collect::<Vec<_>>().join(", "),
@@ -327,6 +335,7 @@ fn nameservice(NameserviceSnapshot { info, election, members }: &NameserviceSnap
         "nameservice": info.name,
         "verdict": info.verdict,
         "problems": problems(info),
+        "takeover": info.prediction.as_ref().and_then(|it| it.takeover.is_certain()),
         "silent_hosts": info.silent_hosts,
         "unchecked": info.unchecked,
         "to_be_fenced": info.to_be_fenced,
@@ -334,7 +343,7 @@ fn nameservice(NameserviceSnapshot { info, election, members }: &NameserviceSnap
         "election": election.as_ref().ok().map(election_json),
         "election_error": election.as_ref().err(),
         "zookeeper": {
-            "servers": members.seen.iter().map(member).collect::<Vec<_>>(),
+            "servers": members.seen.iter().map(|it| member(members, it)).collect::<Vec<_>>(),
             "voters": members.voters(),
             "voters_up": members.voters_up(),
             "majority": members.majority(),
@@ -350,6 +359,7 @@ fn namenode(node: &NameNodeInfo) -> Value {
         "address": node.address,
         "state": node.role.as_ref().ok(),
         "state_error": node.role.as_ref().err().map(|error| &error.message),
+        "refuses_connections": is_refused(&node.role),
         "ready": node.readiness.is_ok().then(|| not_ready_reason(node).is_none()),
         "not_ready_reason": not_ready_reason(node),
         "safe_mode": node.known_safe_mode().map(|_| true),
@@ -359,6 +369,7 @@ fn namenode(node: &NameNodeInfo) -> Value {
         "health_error": health_error(node),
         "controller_listens": node.controller.listens.is_ok(),
         "controller_error": fault(&node.controller.listens).map(|error| &error.message),
+        "controller_refuses_connections": is_refused(&node.controller.listens),
         "controller_java": node.controller.program().map(|_| node.controller.is_hadoop()),
         "controller_version": node.controller.version,
         "self_fencing": node.controller.has_self_fencing(),
@@ -393,10 +404,11 @@ fn named(view: &NodeRecord) -> Value {
     })
 }
 
-fn member(member: &Member) -> Value {
+fn member(members: &Members, member: &Member) -> Value {
     json!({
         "address": member.address.to_string(),
         "role": member.word(),
+        "has_vote": member.role.is_ok().then(|| members.has_vote(member)),
         "version": member.version.as_ref().map(|version| &version.0),
         "error": member.role.as_ref().err().map(ToString::to_string),
     })

@@ -12,6 +12,7 @@ use super::journal::sync_state::SyncState;
 use super::namenode::{Health, LateRole, NameNodeInfo, NameNodeState};
 use super::parts::PartFailure;
 use super::poll_error::{PollError, PollErrorKind, Polled};
+use super::prediction::{Precondition, Prediction};
 use super::short_names::{distinct, host, list};
 use super::skipped_check::SkippedCheck;
 use super::sources::SilentSource;
@@ -75,6 +76,9 @@ pub struct NameserviceInfo {
     pub unchecked: Vec<SkippedCheck>,
     /// The hosts on which no server responds. Set by [`ClusterInfo::judge`].
     pub silent_hosts: Vec<String>,
+    /// What would happen if the active NameNode failed; `None` if no NameNode reports that it is
+    /// active. Set by [`ClusterInfo::judge`].
+    pub prediction: Option<Prediction>,
 }
 
 impl NameserviceInfo {
@@ -216,6 +220,7 @@ impl NameserviceInfo {
             verdict: Verdict::default(),
             unchecked: Vec::new(),
             silent_hosts: Vec::new(),
+            prediction: None,
         }
     }
 
@@ -324,6 +329,10 @@ impl fmt::Display for ClusterInfo {
             let checks = nameservice.unchecked.iter().map(|check| &*check.subject);
             if let checks @ [_, ..] = &checks.collect::<Vec<_>>()[..] {
                 writeln!(f, "  Not checked (`zkfc-rs doctor` says why): {}.", checks.join(". "))?;
+            }
+            let unchecked = nameservice.prediction.as_ref().map(|it| it.takeover.unchecked());
+            if let Some(unchecked @ [_, ..]) = unchecked {
+                writeln!(f, "  A standby would take over{}.", Precondition::clause(unchecked))?;
             }
         }
         self.foreign.iter().try_for_each(|foreign| writeln!(f, "{foreign}"))
