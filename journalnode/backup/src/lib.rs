@@ -3,7 +3,7 @@
 //! - `archive` defines the archive format, and writes and reads archives.
 //! - `service` runs the archiver and takes HDFS snapshots on a schedule.
 //! - `restore` plans the recovery of deleted files, and replaces the journal of a cluster.
-//! - [`reader`] and [`input`] also serve `changes` and `tail`.
+//! - [`reader`] and [`input`] also serve `changes`.
 //! - [`commands`] has all arguments, output and prompts. The daemon uses nothing of this crate.
 
 mod archive;

@@ -106,7 +106,7 @@ pub fn run(options: &ChangesArgs) -> ToolExit {
 
 /// Returns the JournalNodes of the named or only journal. Reading them uses only the tickets that
 /// the user has obtained with `kinit`, and never a keytab.
-pub fn journal_source(conf: &Configuration, journal: Option<&str>) -> Result<Source> {
+fn journal_source(conf: &Configuration, journal: Option<&str>) -> Result<Source> {
     Source::journal(&chosen(quorums(conf)?, journal)?, conf)
 }
 

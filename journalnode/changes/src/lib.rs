@@ -1,7 +1,7 @@
 //! `journalnode changes`: searches, counts and prints the operations of the edit log.
 //!
 //! `journalnode_backup::reader` delivers the edits, and `journalnode_log::editlog` decodes them.
-//! `dump` and `tail` print their operations with [`Formatter`] too.
+//! `dump` prints its operations with [`Formatter`] too.
 
 mod change;
 mod command;
@@ -15,5 +15,5 @@ mod selection;
 mod top;
 
 pub use change::{Change, Time};
-pub use command::{ChangesArgs, journal_source, run};
+pub use command::{ChangesArgs, run};
 pub use format::{Formatter, check_operation};

@@ -8,7 +8,7 @@ use hadoop_health::web::root_cause;
 use hadoop_proto::inspect::v1::inspect_client::InspectClient as Grpc;
 use hadoop_proto::inspect::v1::{
     HistoryRequest, HistoryResponse, ScrubRequest, ScrubResponse, StatusRequest, StatusResponse,
-    TailRequest, TailResponse, WatchRequest,
+    WatchRequest,
 };
 use thiserror::Error;
 use tonic::transport::{Channel, ClientTlsConfig, Endpoint};
@@ -67,15 +67,6 @@ impl InspectClient {
     ) -> Result<HistoryResponse, InspectClientError> {
         let answer = self.grpc.history(request).await;
         answer.map(tonic::Response::into_inner).map_err(|status| self.failed("history", &status))
-    }
-
-    /// Streams the committed transactions.
-    pub async fn tail(
-        &mut self,
-        request: TailRequest,
-    ) -> Result<Streaming<TailResponse>, InspectClientError> {
-        let answer = self.grpc.tail(request).await;
-        answer.map(tonic::Response::into_inner).map_err(|status| self.failed("tail", &status))
     }
 
     /// Checks finalized segments.

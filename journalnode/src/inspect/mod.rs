@@ -11,7 +11,6 @@ mod options;
 mod server;
 mod service;
 mod status;
-mod tail;
 
 pub use crate::http::site::InspectState;
 pub use client::{InspectClient, InspectClientError};

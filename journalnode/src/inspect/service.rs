@@ -7,7 +7,7 @@ use hadoop_proto::inspect::v1::scrub_finding::Verdict;
 use hadoop_proto::inspect::v1::scrub_response::Event;
 use hadoop_proto::inspect::v1::{
     HistoryRequest, HistoryResponse, ScrubFinding, ScrubProgress, ScrubRequest, ScrubResponse,
-    ScrubSummary, StatusRequest, StatusResponse, TailRequest, TailResponse, WatchRequest,
+    ScrubSummary, StatusRequest, StatusResponse, WatchRequest,
 };
 use journalnode_log::types::{JournalId, SegmentFile};
 use tokio::sync::mpsc;
@@ -16,7 +16,7 @@ use tonic::{Request, Response, Status};
 use tracing::info;
 
 use super::context::{InspectContext, LongCalls, ResponseSender, ResponseStream};
-use super::{history, status, tail};
+use super::{history, status};
 use crate::journal::Journal;
 use crate::scrub::{Finding, ScrubEvent, Scrubber};
 
@@ -35,7 +35,6 @@ impl InspectService {
 #[tonic::async_trait]
 impl Inspect for InspectService {
     type WatchStream = ResponseStream<StatusResponse>;
-    type TailStream = ResponseStream<TailResponse>;
     type ScrubStream = ResponseStream<ScrubResponse>;
 
     async fn status(&self, _: Request<StatusRequest>) -> Result<Response<StatusResponse>, Status> {
@@ -56,14 +55,6 @@ impl Inspect for InspectService {
         request: Request<HistoryRequest>,
     ) -> Result<Response<HistoryResponse>, Status> {
         history::read(&self.inspected, request.get_ref()).await.map(Response::new)
-    }
-
-    async fn tail(
-        &self,
-        request: Request<TailRequest>,
-    ) -> Result<Response<Self::TailStream>, Status> {
-        let tail = tail::Tail::begin(&self.inspected, request.get_ref()).await?;
-        self.long_calls.start(|answers| tail.run(answers))
     }
 
     async fn scrub(

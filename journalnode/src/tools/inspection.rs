@@ -159,7 +159,7 @@ mod tests {
     #[test]
     fn generic_options_are_moved_to_the_end() {
         let sorted = |arguments: &[&str]| {
-            let arguments = ["journalnode", "tail"].iter().chain(arguments);
+            let arguments = ["journalnode", "scrub"].iter().chain(arguments);
             let sorted = sort_arguments(arguments.map(OsString::from));
             sorted.iter().skip(2).map(|a| a.to_str().unwrap().to_owned()).collect::<Vec<_>>()
         };

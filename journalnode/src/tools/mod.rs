@@ -15,7 +15,6 @@ mod rejoin;
 pub mod scrub;
 pub mod set_cluster_id;
 pub mod status;
-mod tail;
 pub mod verify;
 
 use std::ffi::{OsStr, OsString};
@@ -93,7 +92,6 @@ enum Tool {
     History(history::HistoryArgs),
     Scrub(scrub::ScrubArgs),
     Changes(ChangesArgs),
-    Tail(tail::TailArgs),
     Rejoin(rejoin::RejoinArgs),
     SetClusterId(set_cluster_id::SetClusterIdArgs),
     Archive(archive::ArchiveArgs),
@@ -103,7 +101,7 @@ enum Tool {
 }
 
 /// The names of the tools on the command line.
-const NAMES: [&str; 15] = [
+const NAMES: [&str; 14] = [
     "verify",
     "check",
     "dump",
@@ -112,7 +110,6 @@ const NAMES: [&str; 15] = [
     "history",
     "scrub",
     "changes",
-    "tail",
     "rejoin",
     "set-cluster-id",
     "archive",
@@ -229,7 +226,6 @@ impl Tools {
             Tool::History(options) => history::run(&options),
             Tool::Scrub(options) => scrub::run(&options),
             Tool::Changes(options) => journalnode_changes::run(&options),
-            Tool::Tail(options) => tail::run(&options),
             Tool::Rejoin(options) => rejoin::run(&options),
             Tool::SetClusterId(options) => set_cluster_id::run(&options),
             Tool::Archive(options) => archive::run(&options, install_log),
@@ -296,7 +292,7 @@ mod tests {
             "-rollback status",
             "-regular --help",
             "-format",
-            "-tail",
+            "-scrub",
             "--verify",
             "start --help",
             "-- status",
@@ -344,7 +340,7 @@ mod tests {
             "status --json -- --config d",
         ]);
         assert!(status.contains(r#"generic: ["--config", "d"]"#), "{status}");
-        same(&["tail --count 3 -D a=b", "-D a=b tail --count 3", "tail -D a=b --count 3"]);
+        same(&["changes --txid 3 -D a=b", "-D a=b changes --txid 3", "changes -D a=b --txid 3"]);
         same(&["ok-to-stop n --wait -D a=b", "-D a=b ok-to-stop --wait n"]);
         assert!(parsed("ok-to-stop --config d").unwrap().contains("node: None"));
         same(&["verify d", "--config c verify d", "verify --config c -Da=b d", "verify -- d"]);
@@ -419,7 +415,7 @@ mod tests {
         definition().debug_assert();
         for shell in [Shell::Bash, Shell::Zsh, Shell::Fish] {
             let script = completions(shell, definition());
-            for word in NAMES.into_iter().chain(["config", "conf", "unpaced", "from-start"]) {
+            for word in NAMES.into_iter().chain(["config", "conf", "unpaced", "cursor-file"]) {
                 assert!(script.contains(word), "{shell}: {word}");
             }
         }

@@ -128,11 +128,11 @@ async fn anything_but_grpc_is_disconnected() {
 async fn a_request_that_is_too_long_is_refused_without_harm() {
     let inspected = InspectedNode::start(&[]);
     let mut client = inspected.client().await;
-    let request = hadoop_proto::inspect::v1::TailRequest {
+    let request = hadoop_proto::inspect::v1::HistoryRequest {
         journal: "j".repeat(100_000),
         ..Default::default()
     };
-    let refused = client.tail(request).await.unwrap_err().to_string();
+    let refused = client.history(request).await.unwrap_err().to_string();
     assert!(refused.contains("message length too large"), "{refused}");
     assert!(client.status().await.is_ok());
 }

@@ -6,5 +6,3 @@ mod scrub;
 mod status;
 
 use crate::support;
-
-mod tail;

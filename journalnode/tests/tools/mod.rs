@@ -11,6 +11,5 @@ use crate::support::{self, quorum};
 mod live;
 mod monitoring;
 mod status;
-mod tail;
 mod terminal;
 mod verify;

@@ -54,9 +54,9 @@ fn every_connection_is_authenticated() {
         let status = tool(&cluster, &["status"], None)?;
         let text = String::from_utf8_lossy(&status.stdout).into_owned();
         ensure!(status.status.success(), "{text}{}", String::from_utf8_lossy(&status.stderr));
-        let tail = tool(&cluster, &["tail", "--from-start", "--count", "3"], None)?;
-        let lines = String::from_utf8_lossy(&tail.stdout).lines().count();
-        ensure!(lines == 3, "{lines} lines; {}", String::from_utf8_lossy(&tail.stderr));
+        let changes = tool(&cluster, &["changes", "--follow", "--json", "--txid", "1-3"], None)?;
+        let lines = String::from_utf8_lossy(&changes.stdout).lines().count();
+        ensure!(lines == 3, "{lines} lines; {}", String::from_utf8_lossy(&changes.stderr));
         // The remaining majority is one `journalnode` and one Hadoop JournalNode.
         cluster.journalnodes[1].kill()?;
         cluster.archive().context("archive")?;
@@ -290,7 +290,7 @@ fn refuse_strangers(root: &Path, kdc: &Kdc, cluster: &Cluster) -> Result<()> {
 
     let keytab = kdc.keytab("other", &["other/localhost"])?;
     let tickets = kdc.ticket_cache(&keytab, "other/localhost")?;
-    let other = tool(cluster, &["tail"], Some(&tickets))?;
+    let other = tool(cluster, &["changes", "--follow"], Some(&tickets))?;
     let text = String::from_utf8_lossy(&other.stderr).into_owned();
     ensure!(text.contains("dfs.namenode.kerberos.principal"), "{text}");
     let other = tool(cluster, &["status"], Some(&tickets))?;

@@ -1,6 +1,5 @@
-//! `journalnode tail`, `history` and `scrub` beside a NameNode that writes, across a failover.
+//! `changes --follow`, `history` and `scrub` beside a NameNode that writes, across a failover.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -23,8 +22,7 @@ const END_TIMEOUT: Duration = Duration::from_secs(10);
 pub(super) fn follow_a_failover(root: &Path, cluster: &mut Cluster) -> Result<()> {
     let node = cluster.journalnodes[0].inspect_address().to_string();
     let conf = cluster.namenodes[0].conf_dir().display().to_string();
-    let of_quorum = Tail::start(root, "quorum", &["--config", &conf, "--from-start"])?;
-    let of_node = Tail::start(root, "node", &["--node", &node, "--from-start"])?;
+    let follower = Follower::start(root, &conf)?;
 
     let load = cluster.start_load("followed")?;
     load.await_more(150)?;
@@ -38,34 +36,28 @@ pub(super) fn follow_a_failover(root: &Path, cluster: &mut Cluster) -> Result<()
     // The new segment's first transaction is only committed once another transaction follows.
     let end = cluster.journal_dirs()[0].ranges()?.last().context("no finished segment")?.1;
     let end = i64::try_from(end)?;
-    let (quorum, node_lines) = (of_quorum.until(end)?, of_node.until(end)?);
-    for (txid, line) in quorum.range(..=end) {
-        let other = node_lines.get(txid).context("the node left it out")?;
-        ensure!(line["checksum"] == other["checksum"], "{txid}: {line} and {other}");
-        ensure!(line["operation"] == other["operation"], "{txid}: {line} and {other}");
-    }
-    of_quorum.interrupt()?;
-    of_node.interrupt()?;
+    follower.await_every_txid(end)?;
+    follower.interrupt()?;
     ensure_history(&node)
 }
 
-/// A tail that writes to a file.
-struct Tail {
+/// `changes --follow`, which writes to a file.
+struct Follower {
     daemon: Daemon,
     output: PathBuf,
 }
 
-impl Tail {
-    fn start(root: &Path, name: &str, arguments: &[&str]) -> Result<Self> {
-        let output = root.join(format!("tail-{name}.json"));
+impl Follower {
+    fn start(root: &Path, conf: &str) -> Result<Self> {
+        let output = root.join("changes.json");
         let mut command: Command = Launcher::here().command(built_binary("journalnode")?);
-        command.arg("tail").args(arguments);
-        let daemon = Daemon::spawn(&format!("tail of the {name}"), command, &output)?;
+        command.args(["changes", "--follow", "--json", "--txid", "1-", "--config", conf]);
+        let daemon = Daemon::spawn("changes --follow", command, &output)?;
         Ok(Self { daemon, output })
     }
 
-    /// Returns all lines by transaction, from 1 to at least `end`, each once and in order.
-    fn until(&self, end: i64) -> Result<BTreeMap<i64, Value>> {
+    /// Expects all transactions from 1 to at least `end`, each once and in order.
+    fn await_every_txid(&self, end: i64) -> Result<()> {
         let what = format!("transaction {end} in {}", self.output.display());
         let lines = wait_until(&what, FOLLOW_TIMEOUT, || {
             let lines = self.lines()?;
@@ -75,7 +67,7 @@ impl Tail {
         for (expected, line) in (1..).zip(&lines) {
             ensure!(txid(line) == expected, "{line} where {expected} should be");
         }
-        Ok(lines.into_iter().map(|line| (txid(&line), line)).collect())
+        Ok(())
     }
 
     /// Returns the complete JSON lines. Skips a half-written last line and the tool's own messages.
@@ -89,7 +81,7 @@ impl Tail {
     fn interrupt(mut self) -> Result<()> {
         self.daemon.signal(Signal::INT)?;
         let status = self.daemon.await_exit(END_TIMEOUT)?;
-        ensure!(status.success(), "the tail ended with {status}");
+        ensure!(status.success(), "the follower exited with {status}");
         Ok(())
     }
 }

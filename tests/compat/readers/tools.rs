@@ -31,7 +31,7 @@ fn tools_report_the_state_of_the_journalnodes() {
         let switch = format!("SLOW_DISK={}", slow.display());
         cluster.journalnodes[0].launch_through(Launcher::through(["env", &preload, &switch]));
         cluster.bring_up()?;
-        follow_a_failover(root, &mut cluster).context("tail and history")?;
+        follow_a_failover(root, &mut cluster).context("changes and history")?;
         heal_a_segment(&cluster).context("scrub")?;
         name_a_slow_disk(&mut cluster, &slow).context("a disk that hangs")?;
         show_every_state(&mut cluster).context("status and verify")

@@ -115,8 +115,8 @@ fn check_journal_tools(cluster: &RoutedCluster) -> Result<()> {
     for name in ["ns1", "ns2"] {
         let history = alice.run(0, &format!("journalnode history --journal {name}"))?;
         ensure_contains(&history, &["formatted"])?;
-        let tail = format!("journalnode tail --journal {name} --from-start --count 1");
-        ensure_contains(&alice.run(0, &tail)?, &["OP_START_LOG_SEGMENT"])?;
+        let follow = format!("journalnode changes --follow --json --journal {name} --txid 1");
+        ensure_contains(&alice.run(0, &follow)?, &["OP_START_LOG_SEGMENT"])?;
         alice.run(0, &format!("journalnode verify {}", node.journal_dir(name).root().display()))?;
     }
     Ok(())

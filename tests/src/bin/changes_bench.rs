@@ -176,8 +176,8 @@ fn measure_small_segments(root: &Path) -> Result<()> {
 
 fn measure_cluster(cluster: &Cluster, kind: JournalNodeKind, txns: u64) -> Result<()> {
     let peer = Some(("curl", time_curl(cluster, txns, SEGMENT_TXNS)?));
-    let tail = format!("tail --from-start --count {txns}");
-    for words in [&format!("changes {PATH}"), "changes --json", &tail] {
+    let follow = format!("changes --follow --json --txid 1-{txns}");
+    for words in [&format!("changes {PATH}"), "changes --json", &follow] {
         time(words, &tool(cluster, words)?, peer)?;
     }
     if kind == JournalNodeKind::Rust {

@@ -1,4 +1,4 @@
-//! Reads a range of the edit log for `changes` and `tail`, from a majority of JournalNodes, from an
+//! Reads a range of the edit log for `changes`, from a majority of JournalNodes, from an
 //! archive or from local files.
 //!
 //! The reader delivers the transactions in order and at most once. It reports each part of the

@@ -47,7 +47,7 @@ fn follow(quorum: &Quorum) -> LiveTool {
     tool
 }
 
-fn deletions<const N: usize>() -> [Edit; N] {
+pub(super) fn deletions<const N: usize>() -> [Edit; N] {
     std::array::from_fn(|at| ANNA.delete("/a", minute(at as u64)))
 }
 
@@ -198,7 +198,7 @@ fn a_follower_that_cannot_download_anything_fails() {
         let file = "edits/j/current/edits_0000000000000000001-0000000000000000002";
         fs::write(config.path().join(file), [0; 100]).unwrap();
     }
-    assert_eq!(tool(["tail", "--from-start", "-D", &quorum.uri()]).status, 2);
+    assert_eq!(tool(["changes", "--follow", "--txid", "1-", "-D", &quorum.uri()]).status, 2);
 }
 
 #[test]

@@ -7,6 +7,7 @@ mod files;
 mod following;
 mod paths;
 mod sick_nodes;
+mod streaming;
 
 use journalnode_log::editlog::encode_op;
 use journalnode_log::types::TxId;
