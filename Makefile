@@ -1,5 +1,5 @@
 # `make verify` only checks the sources. `make fix` modifies them.
-.PHONY: verify format lint dependencies advisories workflows playbooks documentation compile crates each-crate parts packages models seeds fix test fuzz model sim mutants rocksdb
+.PHONY: verify format lint dependencies advisories workflows playbooks documentation compile crates each-crate parts reloads packages models seeds fix test fuzz model sim mutants rocksdb
 
 # Links against the cached RocksDB library, if there is one. See `make rocksdb`.
 CARGO = . scripts/env; cargo
@@ -57,6 +57,10 @@ parts:
 	$(CARGO) test $(CRATES) --test processes --test fence --test fuzz --test kerberos --quiet
 	$(CARGO) test $(CRATES) --lib --quiet -- --ignored lab:: ha::host_faults:: kdc_starts
 	$(CARGO) test $(CRATES) --test rpc --quiet -- --ignored
+
+# Reloads journalnode between the latest release and this build.
+reloads:
+	$(CARGO) test $(CRATES) --test processes --quiet -- --ignored handover::latest_release
 
 packages:
 	scripts/package/test

@@ -16,7 +16,7 @@ use journalnode_log::editlog::{MIN_OP_BYTES, encode_header, encode_op};
 use journalnode_log::types::{LayoutVersion, TxId};
 use tempfile::TempDir;
 
-use crate::support::{ConfigDir, Node, RawConnection, bare_command, requests};
+use crate::support::{ConfigDir, Node, RawConnection, requests};
 
 const TOLERANCE: f64 = 1.3;
 const MIB: u64 = 1 << 20;
@@ -131,11 +131,9 @@ fn disk_read_bytes(node: &Node) -> u64 {
 }
 
 /// Scrubs all segments, and returns the number of bytes that the node read from disk.
-fn scrub(node: &Node) -> u64 {
+fn scrub(config: &ConfigDir, node: &Node) -> u64 {
     let before = disk_read_bytes(node);
-    let address = node.inspect.unwrap().to_string();
-    let output = bare_command().args(["scrub", "--node", &address]).output().unwrap();
-    assert!(output.status.success(), "{output:?}");
+    config.assert_scrubs();
     disk_read_bytes(node) - before
 }
 
@@ -148,7 +146,7 @@ fn scrub_reads_each_byte_from_disk_once() {
     let journal = StoredJournal::new(2, 12 << 10);
     let started = Instant::now();
     let config = journal.config(&[NO_INDEX, NO_SCRUB]);
-    let read_bytes = scrub(&start_loaded(&config));
+    let read_bytes = scrub(&config, &start_loaded(&config));
     assert_within("scrub, total", read_bytes, 24 * MIB);
     assert_within("scrub, rate", read_bytes, quota(8 * MIB, started));
     // The kernel counts no reads on tmpfs.
@@ -160,7 +158,7 @@ fn scrub_counts_a_whole_page_for_a_tiny_segment() {
     let journal = StoredJournal::with_op_size(100, 1, MIN_OP_BYTES as u64);
     let started = Instant::now();
     let config = journal.config(&[NO_INDEX, NO_SCRUB, (SCRUB_RATE, "64k")]);
-    let read_bytes = scrub(&start_loaded(&config));
+    let read_bytes = scrub(&config, &start_loaded(&config));
     assert_within("scrub of tiny segments, rate", read_bytes, quota(MIB / 16, started));
 }
 
@@ -174,7 +172,7 @@ fn scrub_limits_its_second_pass_over_a_changed_segment() {
     file.write_all(&[0xff; 100]).unwrap();
     file.sync_data().unwrap();
     let started = Instant::now();
-    let read_bytes = scrub(&node);
+    let read_bytes = scrub(&config, &node);
     assert_within("scrub of a changed segment, rate", read_bytes, quota(MIB / 2, started));
 }
 

@@ -86,7 +86,6 @@ async fn a_daemon_whose_disk_hangs_at_startup_is_not_ready_and_can_be_stopped() 
         &format!("dfs.journalnode.edits.dir={}", base.path().display()),
         "dfs.journalnode.rpc-address=127.0.0.1:0",
         "dfs.journalnode.http-address=127.0.0.1:0",
-        "dfs.journalnode.inspect-address=off",
         "dfs.nameservices=a",
         "dfs.ha.namenodes.a=nn1",
         &format!("dfs.namenode.rpc-address.a.nn1={silent}"),

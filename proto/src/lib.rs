@@ -31,7 +31,7 @@ pub mod hdfs {
 
 pub use hdfs::qjournal;
 
-/// `journalnode.inspect`: the gRPC interface of `journalnode` for operators and tests.
+/// `journalnode.inspect`: the gRPC interface of `journalnode` for `history` and `scrub`.
 pub mod inspect {
     /// The first version.
     #[allow(missing_docs, unreachable_pub, clippy::all, clippy::too_many_lines)]

@@ -26,7 +26,7 @@ async function start(program, directory) {
     await writeFile(join(directory, 'edits', journal, 'current', 'VERSION'), VERSION_FILE);
   }
   for (const file of ['core-site.xml', 'hdfs-site.xml']) await writeFile(join(directory, file), '<configuration/>');
-  const settings = { 'edits.dir': join(directory, 'edits'), 'rpc-address': '127.0.0.1:0', 'http-address': '127.0.0.1:0', 'inspect-address': 'off' };
+  const settings = { 'edits.dir': join(directory, 'edits'), 'rpc-address': '127.0.0.1:0', 'http-address': '127.0.0.1:0' };
   const options = Object.entries(settings).flatMap(([key, value]) => ['-D', `dfs.journalnode.${key}=${value}`]);
   const child = spawn(program, ['--config', directory, ...options], { stdio: ['ignore', 'ignore', 'pipe'], env: { ...process.env, RUST_LOG: 'info' } });
   await once(child, 'spawn');

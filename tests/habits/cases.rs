@@ -7,6 +7,9 @@ use rustix::process::Signal;
 /// The name of the case in which a running daemon can start no further thread.
 pub(crate) const NO_NEW_THREADS: &str = "limit nproc 1 while idle";
 
+/// The name of the case in which a port that Hadoop's daemon lacks is taken.
+pub(crate) const ADDITIONAL_PORT: &str = "start with the additional port in use";
+
 /// Something that an operator, a cron job or an agent does to a healthy host.
 #[derive(Default)]
 pub(crate) struct Case {
@@ -160,7 +163,7 @@ fn starts() -> Vec<Case> {
         ("a binary variable", r#"export NAME=$(printf "\377")"#),
     ];
     let port = "crash; occupy_port $extra_port; start";
-    let mut cases = vec![Case::once("start with the additional port in use", port)];
+    let mut cases = vec![Case::once(ADDITIONAL_PORT, port)];
     for (name, command) in surroundings {
         for way in ["nohup", "script"] {
             let through = format!(r#"bash -c '{command}; exec /usr/bin/env "$@"' bash"#);

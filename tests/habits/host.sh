@@ -191,10 +191,10 @@ occupy_port() {
   perl -MIO::Socket -e '$s = IO::Socket::INET->new(Listen => 5, ReuseAddr => 1, LocalAddr => shift); fork or sleep' "127.0.0.1:$1"
 }
 
-# The recursive changes cover RocksDB's own files.
+# The recursive changes cover RocksDB's own files and the socket, whose name varies.
 list_files() {
   if [ "$daemon" = zkfc ]; then set -- conf/key; else set -- data; fi
-  find "$1" conf/hdfs-site.xml home logs pids ! -path '*/rocksdb/*' \( -type d -printf '%p/\n' -o -print \)
+  find "$1" conf/hdfs-site.xml home logs pids ! -path '*/rocksdb/*' ! -type s \( -type d -printf '%p/\n' -o -print \)
 }
 
 print_logs() { grep -hsv '^$' /run/out logs/* >&2; }

@@ -45,11 +45,9 @@ impl Subject for Journal {
         let mut site = Site::new();
         site.set("dfs.journalnode.rpc-address", node.rpc_address())
             .set("dfs.journalnode.http-address", node.http_address())
-            .set("dfs.journalnode.inspect-address", node.inspect_address())
             .set("dfs.journalnode.edits.dir", format!("{HOST_DIR}/data/edits"))
             .set("dfs.ha.tail-edits.in-progress", true);
-        let mut host = Host::create(JOURNALNODE, kind, &site, node.rpc_address().port(), folder)?;
-        host.run(&format!("extra_port={}", node.inspect_address().port()))?;
+        let host = Host::create(JOURNALNODE, kind, &site, node.rpc_address().port(), folder)?;
         let writer = JournalWriter::new(&node, JOURNAL);
         let clients = Clients {
             node,

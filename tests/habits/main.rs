@@ -46,6 +46,8 @@ fn compare_all<S: Subject>(root: &Path) -> Result<()> {
     }
     let selected = Regex::new(&env::var("HABITS_CASES").unwrap_or_default())?;
     let mut cases = cases::generate(&trial::discover_files::<S>(&root.join("discovery"))?);
+    // Only the controller has an additional port.
+    cases.retain(|case| case.name != cases::ADDITIONAL_PORT || S::NAME != journal::Journal::NAME);
     cases.retain(|case| selected.is_match(&case.name));
     let waiting = Mutex::new(cases.iter().enumerate());
     let next_case = || waiting.lock().unwrap().next();

@@ -38,7 +38,6 @@ impl Host {
         site.set("dfs.namenode.rpc-address", "localhost:0")
             .set("dfs.journalnode.rpc-address", format!("localhost:{}", rpc.port()))
             .set("dfs.journalnode.http-address", http.address())
-            .set("dfs.journalnode.inspect-address", "off")
             .set("dfs.journalnode.edits.dir", root.path().join("edits").display())
             .set("hadoop.http.authentication.type", web_authentication)
             .set("hadoop.http.authentication.kerberos.keytab", "${dfs.journalnode.keytab.file}");

@@ -69,10 +69,19 @@ fn selections() -> Vec<Selection> {
     commands.lines().filter(|line| !line.starts_with('#')).filter_map(Selection::parse).collect()
 }
 
+/// Whether the file belongs to `journalnode/tests/processes.rs`, whose modules are its siblings.
+fn is_in_processes(file: &str) -> bool {
+    let module = file.strip_prefix("journalnode/tests/").and_then(|path| path.split('/').next());
+    module.is_some_and(|name| {
+        read("journalnode/tests/processes.rs").contains(&format!("mod {name};"))
+    })
+}
+
 /// Returns the test target of a source file, and the path of the file's module in that target.
 fn module_of(file: &str) -> (&str, String) {
     let (target, path) = match file.split_once("/src/") {
         Some((_, path)) => (LIBRARY, path),
+        None if is_in_processes(file) => ("processes", file.split_once("tests/").unwrap().1),
         None => file.split_once("tests/").unwrap().1.split_once('/').unwrap_or((file, "")),
     };
     (target, path.trim_end_matches(".rs").trim_end_matches("/mod").replace('/', "::"))

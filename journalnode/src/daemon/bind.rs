@@ -10,18 +10,16 @@ use hadoop_ipc::server::{Protocol, Server, ServerOptions};
 use hadoop_process::host::ports::{self, JOURNALNODE};
 use hadoop_security::SecurityError;
 use thiserror::Error;
-use tracing::{error, info, warn};
 
 use super::HandOverError;
 use super::handover::{Endpoint, Sockets};
 use crate::http::{HttpListener, HttpOptions, HttpServer, KnownCallers};
-use crate::inspect::{InspectOptions, InspectServer, InspectState};
 use crate::node::{DirectoryError, JournalNode};
 use crate::rpc::{HttpAddress, InterQJournalProtocol, QJournalProtocol};
 use crate::settings::{
     EDITS_DIR, HTTP_ADDRESS, HTTP_BIND_HOST, HTTP_POLICY, HTTPS_ADDRESS, HTTPS_BIND_HOST,
-    HttpsOptions, INSPECT_ADDRESS, KEYTAB, PRINCIPAL, RPC_ADDRESS, RPC_BIND_HOST, Settings,
-    SettingsError, server_store,
+    HttpsOptions, KEYTAB, PRINCIPAL, RPC_ADDRESS, RPC_BIND_HOST, Settings, SettingsError,
+    server_store,
 };
 use crate::tls::{ServerTls, TlsError};
 
@@ -73,52 +71,6 @@ pub(super) async fn bind_rpc(
     ];
     let bound = sockets.open::<Server>(Endpoint::Rpc, address, (options, protocols)).await;
     bound.map_err(bind_error(address, RPC_ADDRESS, RPC_BIND_HOST))
-}
-
-/// Binds the port of the inspection service. Hadoop's JournalNode has no such port, so a failure to
-/// bind it must not prevent this node from joining the quorum.
-pub(super) async fn bind_inspect(
-    options: &InspectOptions,
-    conf: &Configuration,
-    node: &JournalNode,
-    sockets: &mut Sockets,
-) -> (Option<InspectServer>, InspectState) {
-    const PART: &str = "the inspection service";
-    let wanted = match options {
-        InspectOptions::On(wanted) => wanted,
-        InspectOptions::Off { reason, asked_for: true } => {
-            warn!("the inspection service is disabled: {reason}");
-            node.failed_parts.set(PART, reason);
-            return (None, InspectState::Off);
-        }
-        InspectOptions::Off { reason, .. } => {
-            info!("the inspection service is disabled: {reason}");
-            return (None, InspectState::Off);
-        }
-    };
-    if wanted.is_open_to_all() {
-        warn!(
-            "the inspection service accepts unauthenticated requests from any client that can \
-             reach {}; set dfs.journalnode.inspect.tls.certificate, .key and .client-ca, or listen \
-             on a loopback address",
-            wanted.address
-        );
-    }
-    match sockets.open::<InspectServer>(Endpoint::Inspect, wanted.address, wanted.clone()).await {
-        Ok(server) => (Some(server), InspectState::Yes),
-        Err(failure) => {
-            error!(
-                "the inspection service is unavailable: {failure}; the JournalNode is running \
-                 without this service"
-            );
-            // The default port serves only one of the JournalNodes on a host.
-            let is_default = matches!(conf.trimmed(INSPECT_ADDRESS), Ok(None));
-            if !is_default || wanted.tls.is_some() {
-                node.failed_parts.set(PART, failure);
-            }
-            (None, InspectState::Failed)
-        }
-    }
 }
 
 /// Raises the open file limit to the hard limit, as the JVM does. Clients quickly exhaust the usual

@@ -26,13 +26,13 @@ use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 use tracing::{error, info, warn};
 
-use super::bind::{bind_inspect, bind_rpc, bind_web};
+use super::bind::{bind_rpc, bind_web};
 use super::end::{HandOverTrigger, ShutdownCause, SoleOwner, second_signal, unless_hung, until};
 use super::handover::{self, HandOverState, Predecessor, Program, Sockets};
 use super::{Exit, HandOverRequests, StartError};
 use crate::http::{Filter, HttpServer, Site};
 use crate::index::{Follower, Index};
-use crate::inspect::{InspectContext, InspectServer};
+use crate::inspect::{self, InspectContext, InspectOptions};
 use crate::logging::LogLevels;
 use crate::node::{EditsDirectories, JournalNode};
 use crate::overview::{OverviewRelay, take_samples};
@@ -66,7 +66,7 @@ pub struct Daemon {
     site: Arc<Site>,
     scrubber: Arc<Scrubber>,
     follower: Arc<Follower>,
-    inspect: Option<InspectServer>,
+    inspect: InspectOptions,
     syncers: Arc<Syncers>,
     restarts: Arc<RestartCoordinator>,
     offer: Option<HandOverState>,
@@ -144,8 +144,6 @@ impl Daemon {
         let callers = access.filter.as_ref().and_then(Filter::known_callers).map(Arc::clone);
         let web = (HttpAddress::of(http.main_listener()), callers);
         let rpc = bind_rpc(asked, options, &node, web, &mut sockets).await?;
-        let (inspect, inspect_reachable) =
-            bind_inspect(&settings.inspect, &conf, &node, &mut sockets).await;
         let address = rpc.local_addr();
         let options = settings.restart;
         let restarts = Arc::new(RestartCoordinator::new(
@@ -169,7 +167,6 @@ impl Daemon {
             logging,
             started: SystemTime::now(),
             bandwidth: settings.transfer_bandwidth,
-            inspect: inspect_reachable,
             access,
         });
         let scrubber = Arc::new(Scrubber::new(Arc::clone(&node), settings.scrub));
@@ -181,7 +178,7 @@ impl Daemon {
             site,
             scrubber,
             follower,
-            inspect,
+            inspect: settings.inspect,
             syncers,
             restarts,
             offer,
@@ -200,11 +197,6 @@ impl Daemon {
         self.http.local_addr()
     }
 
-    /// Returns the address of the inspection service, if it is enabled.
-    pub fn inspect_address(&self) -> Option<SocketAddr> {
-        self.inspect.as_ref().map(InspectServer::local_addr)
-    }
-
     /// Lets the daemon hand over to a new process on request. The new process is started with the
     /// same command line.
     #[must_use]
@@ -219,7 +211,7 @@ impl Daemon {
         let mut stop = pin!(stop);
         let (stopping, stopped) = watch::channel(false);
         self.log_addresses();
-        let inspected = Arc::new(self.inspected());
+        let inspected = self.inspected();
         let is_hand_over = self.predecessor.is_some();
         let alone = self.start_background_tasks();
         // This must be dropped before the servers stop, because its duplicated descriptors would
@@ -229,7 +221,10 @@ impl Daemon {
         });
         let rpc = tokio::spawn(watched(self.rpc).serve(until(stopped.clone())));
         let http = tokio::spawn(self.http.serve(self.site, until(stopped.clone())));
-        let inspect = tokio::spawn(inspect(self.inspect, inspected, stopped.clone()));
+        // The socket is not handed over. The new process creates its own after the old process has
+        // exited, so a failed hand-over cannot affect the old socket.
+        let inspect = inspect::serve(self.inspect, inspected, until(stopped.clone()));
+        let inspect = tokio::spawn(alone.clone().then(stopped.clone(), inspect));
         let watch = tokio::spawn(SlowDiskWatch::new(Arc::clone(&self.node)).run());
         let samples = tokio::spawn(take_samples(Arc::clone(&self.node)));
         let scrubber = Arc::clone(&self.scrubber);
@@ -270,9 +265,6 @@ impl Daemon {
 
     fn log_addresses(&self) {
         info!("journalnode {}", hadoop_process::command_line::BUILD);
-        if let Some(address) = self.inspect_address() {
-            info!("inspection service listening on {address}");
-        }
         info!("serving RPC on {}{}", self.rpc_address(), web_addresses(&self.http));
     }
 
@@ -298,13 +290,7 @@ impl Daemon {
     }
 
     fn inspected(&self) -> InspectContext {
-        InspectContext {
-            node: Arc::clone(&self.node),
-            scrubber: Arc::clone(&self.scrubber),
-            rpc_address: self.rpc_address(),
-            http_address: self.http_address(),
-            started: self.site.started,
-        }
+        InspectContext { node: Arc::clone(&self.node), scrubber: Arc::clone(&self.scrubber) }
     }
 }
 
@@ -455,15 +441,5 @@ fn watched(rpc: Server) -> Server {
     match watchdog.longest_turn() {
         Some(every) => rpc.with_heartbeat(every, move || watchdog.tick()),
         None => rpc,
-    }
-}
-
-async fn inspect(
-    server: Option<InspectServer>,
-    inspected: Arc<InspectContext>,
-    stopped: watch::Receiver<bool>,
-) {
-    if let Some(server) = server {
-        server.serve(inspected, until(stopped)).await;
     }
 }

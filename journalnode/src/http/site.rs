@@ -40,8 +40,6 @@ pub struct Site {
     /// The bandwidth limit per segment transfer, in bytes per second; `None` for no limit
     /// (`dfs.image.transfer.bandwidthPerSec`).
     pub bandwidth: Option<u64>,
-    /// The state of the inspection service.
-    pub inspect: InspectState,
     /// The access rules.
     pub access: Access,
 }
@@ -166,17 +164,6 @@ fn extra_headers(conf: &Configuration) -> Vec<(HeaderName, HeaderValue)> {
         headers.push((name, value));
     }
     headers
-}
-
-/// The state of the inspection service, for the metrics.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum InspectState {
-    /// The service is disabled.
-    Off,
-    /// The service is listening.
-    Yes,
-    /// The service is configured but failed to start.
-    Failed,
 }
 
 #[cfg(test)]

@@ -1,8 +1,6 @@
 //! The context of a call: the node's components, and a bounded response queue.
 
-use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::SystemTime;
 
 use tokio::sync::{Semaphore, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
@@ -21,12 +19,6 @@ pub(crate) struct InspectContext {
     pub node: Arc<JournalNode>,
     /// The scrubber of finalized segments.
     pub scrubber: Arc<Scrubber>,
-    /// The address of the RPC server.
-    pub rpc_address: SocketAddr,
-    /// The address of the HTTP server.
-    pub http_address: SocketAddr,
-    /// The start time of the process.
-    pub started: SystemTime,
 }
 
 impl InspectContext {
@@ -107,7 +99,7 @@ impl LongCalls {
 
 fn too_many() -> Status {
     Status::resource_exhausted(format!(
-        "the limit of {MAX_LONG_CALLS} concurrent watch, tail and scrub calls has been reached; \
+        "the limit of {MAX_LONG_CALLS} concurrent scrub calls has been reached; \
          stop one of the running calls"
     ))
 }

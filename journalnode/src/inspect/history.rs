@@ -1,4 +1,4 @@
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use hadoop_process::logging::without_error_codes;
 use hadoop_process::plural::counted;
@@ -8,7 +8,6 @@ use tokio::task::spawn_blocking;
 use tonic::Status;
 
 use super::InspectContext;
-use super::status::millis_since_epoch;
 use crate::index::{HistoryEvent, HistoryKind, HistoryQuery};
 
 /// The maximum number of events in one response.
@@ -27,7 +26,7 @@ pub(super) async fn read(
         0 => MAX_EVENTS,
         limit => limit.min(MAX_EVENTS),
     };
-    let query = HistoryQuery { after: request.after_seq, limit };
+    let query = HistoryQuery { after: None, limit };
     let index = inspected.node.index().clone();
     index.opened(INDEX_OPEN_TIMEOUT).await;
     let read = spawn_blocking(move || index.history(&journal, query)).await;
@@ -39,7 +38,8 @@ pub(super) async fn read(
 
 fn message(event: HistoryEvent) -> v1::HistoryEvent {
     let HistoryEvent { seq, at, what, peer, .. } = event;
-    v1::HistoryEvent { seq, at_ms: millis_since_epoch(at), peer, ..to_proto(what) }
+    let at_ms = at.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
+    v1::HistoryEvent { seq, at_ms, peer, ..to_proto(what) }
 }
 
 /// Converts an event to its protobuf form. The event names must not change, because scripts depend

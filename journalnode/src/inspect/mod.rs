@@ -1,4 +1,4 @@
-//! The inspection service: a gRPC interface on its own port for operators and tests
+//! The inspection service: a gRPC interface on a Unix socket for `journalnode history` and `scrub`
 //! (`proto/inspect/v1`). It does not affect the write path: it accesses journals only as a reader,
 //! and a slow caller blocks only itself. The exception is a requested scrub, which can mark and
 //! replace damaged segments.
@@ -7,13 +7,11 @@ mod client;
 mod context;
 mod history;
 mod limits;
-mod options;
 mod server;
 mod service;
-mod status;
+mod socket;
 
-pub use crate::http::site::InspectState;
 pub use client::{InspectClient, InspectClientError};
 pub(crate) use context::InspectContext;
-pub use options::{InspectAddress, InspectError, InspectOptions, TlsFiles};
-pub(crate) use server::InspectServer;
+pub(crate) use server::serve;
+pub use socket::InspectOptions;

@@ -1,110 +1,66 @@
 //! The server of the inspection service, with its limits.
 
 use std::io;
-use std::net::SocketAddr;
-use std::os::fd::{AsFd, OwnedFd};
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll};
 
-use hadoop_health::web::root_cause;
 use hadoop_process::host::acceptor::{Acceptor, Overflow, Slot};
-use hadoop_process::host::ports::{self, JOURNALNODE};
 use hadoop_proto::inspect::v1::inspect_server::InspectServer as Grpc;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::mpsc;
-use tokio::time::timeout;
+use tokio::task::spawn_blocking;
+use tokio::time::{sleep, timeout};
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
-use tonic::transport::server::{Connected, TcpConnectInfo};
-use tonic::transport::{Server, ServerTlsConfig};
-use tracing::error;
+use tonic::transport::Server;
+use tonic::transport::server::{Connected, UdsConnectInfo};
+use tracing::{error, info, warn};
 
 use super::limits::{
-    DRAIN_TIMEOUT, FIRST_BYTES_TIMEOUT, HANDSHAKE_TIMEOUT, KEEP_ALIVE_INTERVAL, KEEP_ALIVE_TIMEOUT,
-    MAX_ANSWER_BYTES, MAX_CONNECTIONS, MAX_HEADER_BYTES, MAX_REQUEST_BYTES,
-    MAX_STREAMS_PER_CONNECTION,
+    DRAIN_TIMEOUT, FIRST_BYTES_TIMEOUT, KEEP_ALIVE_INTERVAL, KEEP_ALIVE_TIMEOUT, MAX_CONNECTIONS,
+    MAX_HEADER_BYTES, MAX_REQUEST_BYTES, MAX_STREAMS_PER_CONNECTION, SOCKET_CHECK_INTERVAL,
 };
-use super::options::Pem;
 use super::service::InspectService;
-use super::{InspectAddress, InspectContext, InspectError};
+use super::socket::{SocketFile, is_admitted};
+use super::{InspectContext, InspectOptions};
+use crate::node::JournalNode;
 
-/// The inspection service, bound to its address.
-#[derive(Debug)]
-pub(crate) struct InspectServer {
-    listener: TcpListener,
-    local: SocketAddr,
-    server: Server,
-}
+const PART: &str = "the inspection service";
 
-impl InspectServer {
-    /// Binds the address and reads the certificates, if configured.
-    pub(crate) async fn bind(wanted: &InspectAddress) -> Result<Self, InspectError> {
-        let address = wanted.address;
-        let listener = TcpListener::bind(address).await.map_err(|error| {
-            let source = ports::explain(JOURNALNODE, address, &error);
-            InspectError::Bind { address, source }
-        })?;
-        Self::on(listener, wanted)
-    }
+type Callers = mpsc::Sender<io::Result<Connection>>;
 
-    /// Uses a socket opened by another process.
-    pub(crate) fn resume(
-        listener: std::net::TcpListener,
-        wanted: &InspectAddress,
-    ) -> Result<Self, InspectError> {
-        let address = wanted.address;
-        let adopted = listener.set_nonblocking(true).and_then(|()| TcpListener::from_std(listener));
-        Self::on(adopted.map_err(|source| InspectError::Bind { address, source })?, wanted)
-    }
-
-    fn on(listener: TcpListener, wanted: &InspectAddress) -> Result<Self, InspectError> {
-        let server = match &wanted.tls {
-            Some(files) => with_mutual_tls(limited(), Pem::read(files)?)?,
-            None => limited(),
-        };
-        let address = wanted.address;
-        let unbound = |source| InspectError::Bind { address, source };
-        let local = listener.local_addr().map_err(unbound)?;
-        Ok(Self { listener, local, server })
-    }
-
-    /// Returns a duplicate of the listening socket's descriptor.
-    pub(crate) fn listener(&self) -> io::Result<OwnedFd> {
-        self.listener.as_fd().try_clone_to_owned()
-    }
-
-    /// Returns the listening address.
-    pub(crate) fn local_addr(&self) -> SocketAddr {
-        self.local
-    }
-
-    /// Serves until stopped, then briefly waits for callers to receive pending responses.
-    pub(crate) async fn serve(
-        mut self,
-        inspected: Arc<InspectContext>,
-        stop: impl Future<Output = ()> + Send,
-    ) {
-        let stopping = CancellationToken::new();
-        let service = Grpc::new(InspectService::new(inspected, stopping.clone()))
-            .max_decoding_message_size(MAX_REQUEST_BYTES)
-            .max_encoding_message_size(MAX_ANSWER_BYTES);
-        let router = self.server.add_service(service);
-        let callers = callers(self.listener, stopping.clone());
-        let serving =
-            router.serve_with_incoming_shutdown(callers, stopping.clone().cancelled_owned());
-        let mut serving = std::pin::pin!(serving);
-        let ended = tokio::select! {
-            ended = &mut serving => ended,
-            () = stop => {
-                stopping.cancel();
-                // Responses that are still pending after the timeout are dropped.
-                timeout(DRAIN_TIMEOUT, serving).await.unwrap_or(Ok(()))
-            }
-        };
+/// Creates the socket and serves until stopped, then briefly waits for callers to receive pending
+/// responses.
+pub(crate) async fn serve(
+    options: InspectOptions,
+    inspected: InspectContext,
+    stop: impl Future<Output = ()> + Send,
+) {
+    let stopping = CancellationToken::new();
+    let node = Arc::clone(&inspected.node);
+    let service = Grpc::new(InspectService::new(inspected, stopping.clone()))
+        .max_decoding_message_size(MAX_REQUEST_BYTES);
+    let (callers, accepted) = mpsc::channel(1);
+    let serving = async {
+        let router = limited().add_service(service);
+        let accepted = ReceiverStream::new(accepted);
+        let ended = router.serve_with_incoming_shutdown(accepted, stopping.cancelled()).await;
         if let Err(failure) = ended {
             error!("the inspection service failed: {failure}");
+        }
+        stopping.cancel();
+    };
+    let mut both =
+        pin!(async { tokio::join!(serving, listen(options, &node, callers, &stopping)) });
+    tokio::select! {
+        _ = &mut both => {}
+        () = stop => {
+            stopping.cancel();
+            // Responses that are still pending after the timeout are dropped.
+            let _ = timeout(DRAIN_TIMEOUT, both).await;
         }
     }
 }
@@ -117,53 +73,91 @@ fn limited() -> Server {
         .http2_keepalive_timeout(Some(KEEP_ALIVE_TIMEOUT))
 }
 
-/// Requires a certificate from both sides; callers without a valid one cannot send a call.
-fn with_mutual_tls(server: Server, pem: Pem) -> Result<Server, InspectError> {
-    let tls = ServerTlsConfig::new()
-        .identity(pem.identity)
-        .client_ca_root(pem.authorities)
-        .client_auth_optional(false)
-        .timeout(HANDSHAKE_TIMEOUT);
-    server.tls_config(tls).map_err(|error| InspectError::Tls(root_cause(&error).to_string()))
-}
-
-/// Accepts connections until stopped. A connection is closed if it exceeds the connection limit or
-/// sends nothing within a timeout. Neither case blocks other clients.
-pub(super) fn callers(
-    listener: TcpListener,
-    stopping: CancellationToken,
-) -> ReceiverStream<io::Result<Connection>> {
-    let (sender, receiver) = mpsc::channel(1);
-    tokio::spawn(async move {
-        let serve = |stream, slot| accept_connection(stream, slot, sender.clone());
-        let acceptor = Acceptor::new("inspection service", MAX_CONNECTIONS, Overflow::Close);
-        acceptor.run(|| listener.accept(), serve, stopping.cancelled()).await;
-    });
-    ReceiverStream::new(receiver)
-}
-
-async fn accept_connection(
-    stream: TcpStream,
-    slot: Slot,
-    callers: mpsc::Sender<io::Result<Connection>>,
+/// Accepts connections until stopped, and creates the socket again whenever it is missing. A
+/// connection is closed if it exceeds the connection limit or sends nothing within a timeout.
+/// Neither case blocks other clients.
+async fn listen(
+    options: InspectOptions,
+    node: &JournalNode,
+    callers: Callers,
+    stopping: &CancellationToken,
 ) {
-    let spoke = timeout(FIRST_BYTES_TIMEOUT, stream.peek(&mut [0])).await;
-    if matches!(spoke, Ok(Ok(1..))) {
-        let _ = stream.set_nodelay(true);
+    while let Some((file, listener)) = stopping.run_until_cancelled(create(&options, node)).await {
+        node.is_inspect_listening.store(true, Relaxed);
+        info!("inspection service listening on {}", file.path.display());
+        let serve = |stream, slot| accept_connection(stream, slot, callers.clone());
+        let until_lost = async {
+            stopping.run_until_cancelled(await_loss(&file)).await;
+        };
+        let acceptor = Acceptor::new("inspection service", MAX_CONNECTIONS, Overflow::Close);
+        acceptor.run(|| listener.accept(), serve, until_lost).await;
+        node.is_inspect_listening.store(false, Relaxed);
+        let _ = spawn_blocking(move || file.remove()).await;
+    }
+}
+
+/// Creates the socket, and retries until that succeeds. Hadoop's JournalNode has no such socket, so
+/// neither a failure nor a hung disk may delay anything else.
+async fn create(options: &InspectOptions, node: &JournalNode) -> (SocketFile, UnixListener) {
+    let mut logged = None;
+    loop {
+        let wanted = options.clone();
+        let created = spawn_blocking(move || SocketFile::create(&wanted)).await;
+        let failure = match created.unwrap_or_else(|panic| Err(panic.to_string())) {
+            Ok(created) => {
+                node.failed_parts.clear(PART);
+                return created;
+            }
+            Err(failure) => failure,
+        };
+        if logged.as_ref() != Some(&failure) {
+            warn!(
+                "the inspection service is unavailable: {failure}. Only `journalnode history` and \
+                 `scrub` need the service. Make the parent of the edits directory writable, or set \
+                 dfs.journalnode.index.dir to a writable directory. Retrying every \
+                 {SOCKET_CHECK_INTERVAL:?}"
+            );
+        }
+        // An operator who cannot provide a writable place turns the index off, and must not be
+        // left with an alert that nothing silences.
+        if options.index_dir.is_some() {
+            node.failed_parts.set(PART, &failure);
+        }
+        logged = Some(failure);
+        sleep(SOCKET_CHECK_INTERVAL).await;
+    }
+}
+
+/// Waits until another program has removed or replaced the socket.
+async fn await_loss(file: &SocketFile) {
+    loop {
+        sleep(SOCKET_CHECK_INTERVAL).await;
+        let checked = file.clone();
+        if matches!(spawn_blocking(move || checked.is_in_place()).await, Ok(false)) {
+            warn!("the socket {} is gone or inaccessible; creating it again", file.path.display());
+            return;
+        }
+    }
+}
+
+async fn accept_connection(stream: UnixStream, slot: Slot, callers: Callers) {
+    if is_admitted(&stream)
+        && matches!(timeout(FIRST_BYTES_TIMEOUT, stream.readable()).await, Ok(Ok(())))
+    {
         let _ = callers.send(Ok(Connection { stream, _slot: slot })).await;
     }
 }
 
 /// An accepted connection, which counts towards the connection limit.
-pub(super) struct Connection {
-    pub(super) stream: TcpStream,
-    pub(super) _slot: Slot,
+struct Connection {
+    stream: UnixStream,
+    _slot: Slot,
 }
 
 impl Connected for Connection {
-    type ConnectInfo = TcpConnectInfo;
+    type ConnectInfo = UdsConnectInfo;
 
-    fn connect_info(&self) -> TcpConnectInfo {
+    fn connect_info(&self) -> UdsConnectInfo {
         self.stream.connect_info()
     }
 }

@@ -6,48 +6,44 @@ use hadoop_proto::inspect::v1::inspect_server::Inspect;
 use hadoop_proto::inspect::v1::scrub_finding::Verdict;
 use hadoop_proto::inspect::v1::scrub_response::Event;
 use hadoop_proto::inspect::v1::{
-    HistoryRequest, HistoryResponse, ScrubFinding, ScrubProgress, ScrubRequest, ScrubResponse,
-    ScrubSummary, StatusRequest, StatusResponse, WatchRequest,
+    HistoryRequest, HistoryResponse, ListJournalsRequest, ListJournalsResponse, ScrubFinding,
+    ScrubProgress, ScrubRequest, ScrubResponse, ScrubSummary,
 };
 use journalnode_log::types::{JournalId, SegmentFile};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
+use tonic::transport::server::UdsConnectInfo;
 use tonic::{Request, Response, Status};
 use tracing::info;
 
 use super::context::{InspectContext, LongCalls, ResponseSender, ResponseStream};
-use super::{history, status};
+use super::history;
 use crate::journal::Journal;
 use crate::scrub::{Finding, ScrubEvent, Scrubber};
 
 /// Implements the gRPC service defined in `proto/inspect/v1`.
 pub(super) struct InspectService {
-    inspected: Arc<InspectContext>,
+    inspected: InspectContext,
     long_calls: LongCalls,
 }
 
 impl InspectService {
-    pub(super) fn new(inspected: Arc<InspectContext>, stopping: CancellationToken) -> Self {
+    pub(super) fn new(inspected: InspectContext, stopping: CancellationToken) -> Self {
         Self { inspected, long_calls: LongCalls::new(stopping) }
     }
 }
 
 #[tonic::async_trait]
 impl Inspect for InspectService {
-    type WatchStream = ResponseStream<StatusResponse>;
     type ScrubStream = ResponseStream<ScrubResponse>;
 
-    async fn status(&self, _: Request<StatusRequest>) -> Result<Response<StatusResponse>, Status> {
-        status::read(&self.inspected).await.map(Response::new)
-    }
-
-    async fn watch(
+    async fn list_journals(
         &self,
-        request: Request<WatchRequest>,
-    ) -> Result<Response<Self::WatchStream>, Status> {
-        let interval = status::interval(request.get_ref())?;
-        let inspected = Arc::clone(&self.inspected);
-        self.long_calls.start(|answers| status::watch(inspected, interval, answers))
+        _: Request<ListJournalsRequest>,
+    ) -> Result<Response<ListJournalsResponse>, Status> {
+        let loaded = self.inspected.node.loaded();
+        let journals = loaded.iter().map(|journal| journal.id().to_string()).collect();
+        Ok(Response::new(ListJournalsResponse { journals }))
     }
 
     async fn history(
@@ -61,11 +57,11 @@ impl Inspect for InspectService {
         &self,
         request: Request<ScrubRequest>,
     ) -> Result<Response<Self::ScrubStream>, Status> {
-        let peer = request.remote_addr();
+        let caller = request.extensions().get::<UdsConnectInfo>().and_then(|info| info.peer_cred);
         let request = request.into_inner();
         let journals = chosen_journals(&self.inspected, &request).await?;
         info!(
-            peer = peer.map(tracing::field::display),
+            uid = caller.map(|caller| caller.uid()),
             unpaced = request.unpaced,
             "received a request to scrub {}",
             counted(journals.len(), "journal")

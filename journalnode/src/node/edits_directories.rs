@@ -159,7 +159,7 @@ fn unusable(directory: &Path, source: io::Error) -> DirectoryError {
 const PRIVATE_TMP_MARKER: &str = "/systemd-private-";
 
 /// Whether a directory is in a private `/tmp`, and so is deleted when this service stops.
-pub(super) fn is_in_private_tmp(directory: &Path) -> bool {
+pub(crate) fn is_in_private_tmp(directory: &Path) -> bool {
     // Without mount information, Hadoop's default directory is treated like any other.
     is_private(directory, &Mounts::of_process())
 }

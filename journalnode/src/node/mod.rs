@@ -28,6 +28,7 @@ use crate::journal::{
 };
 use crate::sync::{Peers, RejoinMode, Syncers};
 
+pub(crate) use edits_directories::is_in_private_tmp;
 pub use edits_directories::{DirectoryError, EditsDirectories, check_edits_directory};
 
 /// The maximum number of journals in memory.
@@ -58,6 +59,8 @@ pub struct JournalNode {
     pub(crate) failed_parts: FailedParts,
     /// Set if the configuration forbids this node to request edit log rolls.
     pub(crate) are_roll_requests_off: AtomicBool,
+    /// Set while the inspection service has its socket.
+    pub(crate) is_inspect_listening: AtomicBool,
 }
 
 /// The slot for a journal, which is filled when the journal is loaded.
@@ -113,6 +116,7 @@ impl JournalNode {
             instance: rand::random(),
             failed_parts: FailedParts::default(),
             are_roll_requests_off: AtomicBool::new(false),
+            is_inspect_listening: AtomicBool::new(false),
         }
     }
 

@@ -60,11 +60,6 @@ impl Scrubber {
         Self { node, options, pace, unpaced, known, requested, stopping }
     }
 
-    /// Returns the options of the periodic scrub.
-    pub fn options(&self) -> ScrubOptions {
-        self.options
-    }
-
     /// Checks segments when they are due, until [`stop`](Self::stop).
     pub async fn run(&self) {
         let Some(interval) = self.options.interval else { return };
@@ -454,10 +449,5 @@ impl Scrubber {
         let _ = events.send(totals.progress(of)).await;
         let _ = events.send(ScrubEvent::Ended(totals)).await;
         Ok(())
-    }
-
-    /// Whether an on-demand check is running.
-    pub(crate) fn is_checking_now(&self) -> bool {
-        self.requested.available_permits() == 0
     }
 }

@@ -127,23 +127,31 @@ pub(super) fn index_options(
     by_nameservice: &BTreeMap<String, PathBuf>,
 ) -> Result<IndexOptions, SettingsError> {
     let bandwidth = bandwidth(conf, keys::INDEX_BANDWIDTH, INDEX_BANDWIDTH)?;
+    Ok(IndexOptions { directory: index_directory(conf, edits_dir, by_nameservice)?, bandwidth })
+}
+
+pub(super) fn index_directory(
+    conf: &Configuration,
+    edits_dir: &Path,
+    by_nameservice: &BTreeMap<String, PathBuf>,
+) -> Result<Option<PathBuf>, SettingsError> {
     let directory = match conf.trimmed(keys::INDEX_DIR)? {
         Some(off) if off.eq_ignore_ascii_case(OFF) => None,
         Some(configured) => Some(PathBuf::from(configured)),
-        None => beside(edits_dir),
+        None => beside(edits_dir, SUFFIX),
     };
     if let Some(directory) = &directory {
         check(directory, by_nameservice.values().map(PathBuf::as_path).chain([edits_dir]))?;
     }
-    Ok(IndexOptions { directory, bandwidth })
+    Ok(directory)
 }
 
-/// Returns the default index directory: `/data/jn-index` for `/data/jn`. Returns `None` for the
-/// root directory, which has no siblings, and for a relative edits directory, which is rejected
-/// later.
-fn beside(edits_dir: &Path) -> Option<PathBuf> {
+/// Appends a suffix to the name of an edits directory: `/data/jn-index` for `/data/jn`. Returns
+/// `None` for the root directory, which has no siblings, and for a relative edits directory, which
+/// is rejected later.
+pub(super) fn beside(edits_dir: &Path, suffix: &str) -> Option<PathBuf> {
     let mut name = OsString::from(edits_dir.file_name()?);
-    name.push(SUFFIX);
+    name.push(suffix);
     edits_dir.is_absolute().then(|| edits_dir.with_file_name(name))
 }
 
@@ -165,7 +173,7 @@ fn check<'a>(
 }
 
 /// Removes `.` and `..` from a path: `/a/../b/.` is `/b`. Links are not followed.
-fn without_dots(path: &Path) -> PathBuf {
+pub(super) fn without_dots(path: &Path) -> PathBuf {
     path.components().fold(PathBuf::new(), |mut plain, component| {
         match component {
             Component::CurDir => {}
@@ -293,7 +301,7 @@ mod tests {
         assert_eq!((directory("off"), directory(" OFF ")), (None, None));
         let fast = options(&[(keys::INDEX_BANDWIDTH, "0")]).unwrap();
         assert_eq!(fast.bandwidth, None);
-        assert_eq!((beside(Path::new("/")), beside(Path::new("edits"))), (None, None));
+        assert_eq!(["/", "edits"].map(|edits| beside(Path::new(edits), SUFFIX)), [None, None]);
     }
 
     #[test]

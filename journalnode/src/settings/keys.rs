@@ -77,13 +77,6 @@ pub(super) const INDEX_DIR: &str = "dfs.journalnode.index.dir";
 /// Not in Hadoop: the bandwidth limit for building the index, in bytes per second; 0 for no limit.
 pub(super) const INDEX_BANDWIDTH: &str = "dfs.journalnode.index.bandwidthPerSec";
 
-/// Not in Hadoop: the address of the inspection service, or `off`.
-pub const INSPECT_ADDRESS: &str = "dfs.journalnode.inspect-address";
-/// Not in Hadoop: the PEM files for the inspection service's mutual TLS. Set all three or none.
-pub const INSPECT_TLS_CERTIFICATE: &str = "dfs.journalnode.inspect.tls.certificate";
-pub(super) const INSPECT_TLS_KEY: &str = "dfs.journalnode.inspect.tls.key";
-pub(super) const INSPECT_TLS_CLIENT_CA: &str = "dfs.journalnode.inspect.tls.client-ca";
-
 /// Not in Hadoop: the free space, in bytes, below which the node warns.
 pub(super) const RESERVE: &str = "dfs.journalnode.free-space.reserve.bytes";
 /// The default free space reserve. 64 MiB is enough for several segments.

@@ -2,6 +2,7 @@
 //! component starts.
 
 mod access;
+mod inspection;
 mod journals;
 mod keys;
 mod login;
@@ -26,7 +27,7 @@ use hadoop_security::{NameError, SecurityError};
 use journalnode_log::storage::StorageOptions;
 use journals::{cache_bytes, idle_after, index_options, scrub_options, sync_options};
 use login::kerberos_options;
-use servers::{inspect_options, listen_address, rpc_options, web_options};
+use servers::{listen_address, rpc_options, web_options};
 use thiserror::Error;
 
 use crate::index::IndexOptions;
@@ -39,15 +40,15 @@ use crate::sync::SyncOptions;
 
 pub use access::access;
 pub(crate) use access::why_downloads_are_closed;
+pub use inspection::inspect_options;
 pub use keys::{
-    EDITS_DIR, HTTP_ADDRESS, HTTP_BIND_HOST, HTTP_POLICY, HTTPS_ADDRESS, HTTPS_BIND_HOST,
-    INSPECT_ADDRESS, INSPECT_TLS_CERTIFICATE, KEYTAB, PRINCIPAL, RPC_ADDRESS, RPC_BIND_HOST,
+    EDITS_DIR, HTTP_ADDRESS, HTTP_BIND_HOST, HTTP_POLICY, HTTPS_ADDRESS, HTTPS_BIND_HOST, KEYTAB,
+    PRINCIPAL, RPC_ADDRESS, RPC_BIND_HOST,
 };
 pub use login::{credentials, introduced};
 pub(crate) use login::{node_access, user_access};
 pub(crate) use restarts::REQUEST_ROLL;
-pub use servers::{HttpsOptions, WebOptions, inspect_host_port, inspect_tls};
-pub(crate) use servers::{INSPECT_NEEDS_TLS, restricts_access};
+pub use servers::{HttpsOptions, WebOptions};
 pub use ssl::server_store;
 
 /// The NameNode's default interval at which standbys poll for edits.
@@ -91,7 +92,7 @@ pub struct Settings {
     pub scrub: ScrubOptions,
     /// Options of the index.
     pub index: IndexOptions,
-    /// Options of the inspection service.
+    /// The places for the socket of the inspection service.
     pub inspect: InspectOptions,
     pub(crate) restart: RestartOptions,
 }
@@ -132,7 +133,7 @@ impl Settings {
             sync: conf.defaulting(|conf| sync_options(conf, reserve_bytes))?,
             scrub: conf.defaulting(scrub_options)?,
             index: index.unwrap_or(IndexOptions { directory: None, bandwidth: None }),
-            inspect: inspect_options(conf).unwrap_or_else(|error| without_inspection(conf, &error)),
+            inspect: inspect_options(conf)?,
             restart: conf.defaulting(restarts::restart_options)?,
             kerberos,
         })
@@ -142,12 +143,6 @@ impl Settings {
     pub fn directories(&self) -> EditsDirectories {
         EditsDirectories::new(self.edits_dir.clone(), self.edits_dirs_by_nameservice.clone())
     }
-}
-
-fn without_inspection(conf: &Configuration, error: &SettingsError) -> InspectOptions {
-    let key = error.key().unwrap_or(keys::INSPECT_ADDRESS);
-    conf.note_ignored(key, format!("{error}; the inspection service is disabled"));
-    InspectOptions::Off { reason: format!("{key} is not valid"), asked_for: true }
 }
 
 fn suffixed_edits_dirs(conf: &Configuration) -> Result<BTreeMap<String, PathBuf>, ConfError> {

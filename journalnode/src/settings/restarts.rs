@@ -82,8 +82,6 @@ mod tests {
 
     #[test]
     fn the_manual_has_the_defaults_of_the_keys_that_hadoop_lacks() {
-        let inspect_tls =
-            [keys::INSPECT_TLS_CERTIFICATE, keys::INSPECT_TLS_KEY, keys::INSPECT_TLS_CLIENT_CA];
         let check = DefaultsCheck {
             prefix: "dfs.journalnode.",
             describe: &|pairs| describe(pairs).map_err(|error| error.to_string()),
@@ -92,7 +90,7 @@ mod tests {
                 ("2 × `dfs.ha.log-roll.period`", "200s"),
                 ("the edits directory + `-index`", "/data/jn-index"),
             ],
-            never_empty: &inspect_tls,
+            never_empty: &[],
         };
         check.run();
         let valid = |manual, setting| Zero { manual, setting };

@@ -33,11 +33,10 @@ use rustix::fs::{Access, statvfs};
 use super::verify::journals;
 use crate::daemon::StartError;
 use crate::http::{HttpOptions, shows_text_attributes};
-use crate::inspect::{InspectAddress, InspectOptions};
 use crate::node::{DirectoryError, check_edits_directory};
 use crate::settings::{
-    EDITS_DIR, HTTP_ADDRESS, HTTP_POLICY, HTTPS_ADDRESS, INSPECT_ADDRESS, INSPECT_TLS_CERTIFICATE,
-    KEYTAB, PRINCIPAL, RPC_ADDRESS, Settings, SettingsError, access, introduced,
+    EDITS_DIR, HTTP_ADDRESS, HTTP_POLICY, HTTPS_ADDRESS, KEYTAB, PRINCIPAL, RPC_ADDRESS, Settings,
+    SettingsError, access, introduced,
 };
 use crate::tls::ServerTls;
 
@@ -107,14 +106,13 @@ fn ports(checked: &Checked, settings: &Settings) -> Vec<Finding> {
         (RPC_ADDRESS, Some(settings.rpc_address)),
         (HTTP_ADDRESS, settings.web.http),
         (HTTPS_ADDRESS, settings.web.https_address()),
-        (INSPECT_ADDRESS, settings.inspect.address()),
     ];
     let addresses = addresses.into_iter().filter_map(|(key, address)| Some((key, address?)));
     let addresses: Vec<_> = addresses.filter(|(key, _)| !checked.is_wrong(key)).collect();
     let row = |(index, (key, address)): (usize, &(&str, SocketAddr))| {
         let mut before = addresses[..index].iter();
         let same = before.find(|(_, other)| address.port() != 0 && overlap(*address, *other));
-        let found = match same {
+        match same {
             None => listening::check(JOURNALNODE, &checked.conf, key, *address),
             Some((other, _)) => Finding::bad(
                 "ports",
@@ -122,9 +120,7 @@ fn ports(checked: &Checked, settings: &Settings) -> Vec<Finding> {
                 format!("{address} is also used by {other}"),
                 format!("use a different port for each address; {}", checked.conf.advice_on(key)),
             ),
-        };
-        // The daemon runs even if the inspection service cannot start.
-        if *key == INSPECT_ADDRESS { found.at_most(Verdict::Doubtful) } else { found }
+        }
     };
     addresses.iter().enumerate().map(row).collect()
 }
@@ -266,12 +262,6 @@ async fn check_security(checked: &Checked, settings: &Settings) -> Vec<Finding> 
         let advice =
             "correct ssl-client.xml, which is needed to fetch segments from other JournalNodes";
         findings.push(Finding::doubtful(SECURITY, "HTTPS to other nodes", error, advice));
-    }
-    if let InspectOptions::On(InspectAddress { tls: Some(files), .. }) = &settings.inspect
-        && let Err(error) = files.check()
-    {
-        let advice = remedy(conf, INSPECT_TLS_CERTIFICATE);
-        findings.push(Finding::doubtful(SECURITY, "inspection service", error, advice));
     }
     findings.extend(restarts::check(conf, settings, login.as_ref()).await);
     findings.extend(parts::check(conf, settings, login.as_ref()).await);

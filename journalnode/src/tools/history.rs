@@ -12,14 +12,14 @@ use hadoop_proto::inspect::v1::{HistoryEvent, HistoryRequest};
 use journalnode_client::command::{block_on, failed, load_conf};
 use serde_json::{Value, json};
 
-use super::inspection::NodeArguments;
+use super::inspection::{NodeArguments, connect};
 
 /// Show the history of a journal: epochs, segments, recoveries.
 ///
 /// Queries a single `journalnode` daemon. Hadoop's JournalNode does not keep a history.
 ///
-/// On a secured cluster, this command needs mutual TLS: set the keys dfs.journalnode.inspect.tls.* as
-/// described in docs/security.md.
+/// Run this command on the JournalNode's host or in its container, as the JournalNode's user or as
+/// root, and with the JournalNode's options. For another node, use ssh or kubectl exec.
 ///
 /// Exit status: 0 on success, 2 on failure.
 #[derive(Clone, Debug, Args)]
@@ -50,9 +50,9 @@ pub fn run(options: &HistoryArgs) -> ToolExit {
 impl HistoryArgs {
     async fn events(&self) -> anyhow::Result<Vec<HistoryEvent>> {
         let conf = load_conf(&self.asked.generic, "history")?;
-        let mut client = self.asked.connect(&conf).await?;
+        let mut client = connect(&conf).await?;
         let journal = self.asked.journal(&conf, &mut client).await?;
-        let request = HistoryRequest { journal, after_seq: None, limit: self.limit };
+        let request = HistoryRequest { journal, limit: self.limit };
         Ok(client.history(request).await?.events)
     }
 

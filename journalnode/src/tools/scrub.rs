@@ -13,7 +13,7 @@ use hadoop_proto::inspect::v1::{ScrubFinding, ScrubRequest, ScrubSummary};
 use journalnode_client::command::{block_on, failed, load_conf};
 use serde_json::{Value, json};
 
-use super::inspection::NodeArguments;
+use super::inspection::{NodeArguments, connect};
 use crate::inspect::InspectClient;
 
 /// Make a JournalNode check and repair its finalized segments.
@@ -21,8 +21,8 @@ use crate::inspect::InspectClient;
 /// The node must be a running `journalnode` daemon. Hadoop's JournalNode does not support
 /// scrubbing.
 ///
-/// On a secured cluster, this command needs mutual TLS: set the keys dfs.journalnode.inspect.tls.* as
-/// described in docs/security.md.
+/// Run this command on the JournalNode's host or in its container, as the JournalNode's user or as
+/// root, and with the JournalNode's options. For another node, use ssh or kubectl exec.
 ///
 /// Exit status: 0 if no damage was found, 1 if a segment was damaged (even if it was repaired), 2
 /// if a segment could not be checked.
@@ -50,7 +50,7 @@ pub fn run(options: &ScrubArgs) -> ToolExit {
 impl ScrubArgs {
     async fn scrub(&self) -> anyhow::Result<ToolExit> {
         let conf = load_conf(&self.asked.generic, "scrub")?;
-        let client = self.asked.connect(&conf).await?;
+        let client = connect(&conf).await?;
         let progress = Progress::on_terminal();
         let summary = self.follow(client, &progress).await;
         progress.clear();
@@ -67,7 +67,7 @@ impl ScrubArgs {
     ) -> anyhow::Result<ScrubSummary> {
         let request = ScrubRequest { journal: self.asked.journal.clone(), unpaced: self.unpaced };
         let mut events = client.scrub(request).await?;
-        let interrupted = |status| client.failed("scrub", &status);
+        let interrupted = |status| client.failed(&status);
         while let Some(answer) = events.message().await.map_err(interrupted)? {
             match answer.event {
                 Some(Event::Progress(so_far)) => {

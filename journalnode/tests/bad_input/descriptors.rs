@@ -1,6 +1,7 @@
 //! Clients leave their connections open while the node has few file descriptors.
 
 use std::net::{SocketAddr, TcpStream};
+use std::os::unix::net::UnixStream;
 use std::process::Command;
 
 use rustix::process::Signal;
@@ -34,7 +35,10 @@ fn idle_connections_do_not_use_up_the_descriptors_needed_for_edits() {
     writer.call("newEpoch", &requests::new_epoch("j", 1)).ok::<()>();
     writer.call("startLogSegment", &requests::start_segment(info(1, 0), 1)).ok::<()>();
 
-    let _crowds = [node.rpc, node.http, node.inspect.unwrap()].map(crowd);
+    let socket = node.inspect_socket();
+    let _callers: Vec<_> =
+        (0..CONNECTIONS).map(|_| UnixStream::connect(&socket).unwrap()).collect();
+    let _crowds = [node.rpc, node.http].map(crowd);
     node.line_with("reached the connection limit");
     writer.call("journal", &requests::journal(info(1, 1), 1, 1, 3)).ok::<()>();
     writer.call("finalizeLogSegment", &requests::finalize(info(1, 2), 1, 3)).ok::<()>();

@@ -44,7 +44,11 @@ fn assert_survives_noise(port: fn(&Node) -> SocketAddr, noise: impl Fn(&mut Rand
     assert!(!node.log().contains("panicked"), "{again}\n{}", node.log());
     let grown_kib = node.resident_kib().saturating_sub(before_kib);
     assert!(grown_kib < MAX_GROWTH_KIB, "{grown_kib} KiB more: {again}");
-    assert_eq!(names(config.path()), ["edits", "edits-index", "hdfs-site.xml"], "{again}");
+    assert_eq!(
+        names(config.path()),
+        ["edits", "edits-0.sock", "edits-index", "hdfs-site.xml"],
+        "{again}"
+    );
 }
 
 fn write_until(over: &AtomicBool, address: SocketAddr) -> u64 {

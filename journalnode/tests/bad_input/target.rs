@@ -77,7 +77,10 @@ impl Target {
         let grown = self.node.resident_kib().saturating_sub(self.resident_kib);
         assert!(grown < MAX_GROWTH_KIB, "{grown} KiB more memory than before");
         assert_eq!(files(&self.config.current(HEALTHY)), self.healthy);
-        assert_eq!(names(self.config.path()), ["edits", "edits-index", "hdfs-site.xml"]);
+        assert_eq!(
+            names(self.config.path()),
+            ["edits", "edits-0.sock", "edits-index", "hdfs-site.xml"]
+        );
         assert_eq!(names(&self.config.path().join("edits-index")), ["rocksdb"]);
         let journals = names(&self.config.edits());
         let known = |name: &String| name == HEALTHY || name == VICTIM;

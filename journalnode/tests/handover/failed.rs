@@ -49,6 +49,9 @@ impl Upgraded {
         assert!(self.node.is_running());
         self.writing.write();
         self.writing.assert_all_there(&self.config);
+        // A test may have broken the site files.
+        let edits = self.config.edits();
+        ConfigDir::new(&[("dfs.journalnode.edits.dir", edits.to_str().unwrap())]).assert_scrubs();
     }
 }
 

@@ -4,6 +4,7 @@
 mod at_any_moment;
 mod failed;
 mod killed;
+mod latest_release;
 
 use crate::support;
 

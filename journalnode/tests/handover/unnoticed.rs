@@ -36,6 +36,7 @@ fn a_writer_continues_in_its_segment_and_on_its_connection() {
     for _ in 0..3 {
         node.hand_over();
         writing.write();
+        config.assert_scrubs();
     }
     writing.assert_all_there(&config);
     let end = requests::finalize(requests::info(J, 1, 99), 1, writing.last);

@@ -119,7 +119,6 @@ fn site(node: Arc<JournalNode>, settings: &[(&str, &str)]) -> Site {
         logging: Arc::new(LogLevels::default()),
         started: SystemTime::now(),
         bandwidth: None,
-        inspect: journalnode::inspect::InspectState::Off,
         access: Access::default(),
     }
 }

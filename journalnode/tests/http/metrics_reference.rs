@@ -16,8 +16,7 @@ const EXAMPLE_METHOD: &str = "Heartbeat";
 
 /// Starts a daemon that exports every metric, including those of the cache and the writer.
 async fn daemon_with_writer() -> (Served, SocketAddr) {
-    let inspection = ("dfs.journalnode.inspect-address", "127.0.0.1:0");
-    let served = Served::with_writer_and(&[TAILED, inspection]).await;
+    let served = Served::with_writer_and(&[TAILED]).await;
     served.segment(1, 3).await;
     let address = SocketAddr::from(([127, 0, 0, 1], served.http_port()));
     (served, address)

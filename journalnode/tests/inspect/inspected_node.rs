@@ -1,9 +1,8 @@
-use std::net::SocketAddr;
+use std::io::{Read, Write};
+use std::net::TcpStream;
 use std::time::Duration;
 
-use hadoop_conf::HostPort;
-use hadoop_proto::inspect::v1::{JournalStatus, StatusResponse};
-use journalnode::inspect::InspectClient;
+use journalnode::inspect::{InspectClient, InspectClientError, InspectOptions};
 use tokio::time::timeout;
 
 use super::support::{ConfigDir, Node, RpcWriter};
@@ -36,27 +35,25 @@ impl InspectedNode {
         started
     }
 
-    pub fn address(&self) -> SocketAddr {
-        self.node.inspect.unwrap()
-    }
-
     pub async fn client(&self) -> InspectClient {
-        InspectClient::connect(&host_port(self.address()), None).await.unwrap()
+        self.try_client().await.unwrap()
     }
 
-    pub async fn status(&self) -> StatusResponse {
-        self.client().await.status().await.unwrap()
-    }
-
-    /// Returns the node's status of the journal `j`.
-    pub async fn journal(&self) -> JournalStatus {
-        let journals = self.status().await.journals;
-        journals.into_iter().find(|journal| journal.journal == J).unwrap()
+    pub async fn try_client(&self) -> Result<InspectClient, InspectClientError> {
+        let sockets = vec![self.node.inspect_socket()];
+        let options = InspectOptions { sockets, index_dir: None, edits_dirs: Vec::new() };
+        InspectClient::connect(&options).await
     }
 }
 
-pub fn host_port(address: SocketAddr) -> HostPort {
-    HostPort { host: address.ip().to_string(), port: address.port() }
+/// Returns the first sample of a metric.
+pub fn metric(node: &Node, name: &str) -> u64 {
+    let mut stream = TcpStream::connect(node.http).unwrap();
+    stream.write_all(b"GET /metrics HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n").unwrap();
+    let mut page = String::new();
+    stream.read_to_string(&mut page).unwrap();
+    let line = page.lines().find(|line| line.starts_with(name)).expect(name);
+    line.rsplit(' ').next().unwrap().parse().unwrap()
 }
 
 /// Returns the output of the future. Panics if it takes too long.

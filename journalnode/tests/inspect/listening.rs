@@ -1,110 +1,147 @@
-use std::{
-    net::{TcpListener, TcpStream},
-    path::Path,
-};
+//! Where the socket is, and what happens to it.
 
-use journalnode::inspect::{InspectClient, TlsFiles};
+use std::fs;
+use std::io::{Read, Write};
+use std::os::unix::fs::MetadataExt;
+use std::os::unix::net::{UnixListener, UnixStream};
+use std::process::Command;
 
-use super::{
-    inspected_node::{InspectedNode, host_port, soon},
-    support::{Authority, ConfigDir, Node, Vouched},
-};
+use hadoop_proto::inspect::v1::HistoryRequest;
+use rustix::process::Signal;
 
-const ADDRESS: &str = "dfs.journalnode.inspect-address";
+use super::inspected_node::{InspectedNode, J, metric, soon};
+use super::support::site::await_text;
+use super::support::{ConfigDir, Node, RpcWriter, unprivileged};
 
-fn metric(node: &Node) -> Option<String> {
-    use std::io::{Read, Write};
-    let mut stream = TcpStream::connect(node.http).unwrap();
-    stream.write_all(b"GET /metrics HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n").unwrap();
-    let mut page = String::new();
-    stream.read_to_string(&mut page).unwrap();
-    let line = page.lines().find(|line| line.starts_with("journalnode_inspect_listening "))?;
-    Some(line.to_owned())
-}
+const LISTENING: &str = "journalnode_inspect_listening";
+const EDITS_DIR: &str = "dfs.journalnode.edits.dir";
+const INDEX_DIR: &str = "dfs.journalnode.index.dir";
 
 #[test]
-fn the_service_listens_and_logs_its_address() {
+fn the_socket_is_beside_the_edits_directory_and_private_under_any_umask() {
     let config = ConfigDir::new(&[]);
-    let node = Node::start(config.command());
-    assert!(node.inspect.unwrap().ip().is_loopback());
-    assert_eq!(metric(&node).as_deref(), Some("journalnode_inspect_listening 1"));
-    assert!(!node.log().contains("accepts unauthenticated requests"), "{}", node.log());
+    let (daemon, mut command) = (config.command(), Command::new("/bin/sh"));
+    command.env_clear().args(["-c", r#"umask 000; exec "$0" "$@""#]);
+    command.arg(daemon.get_program()).args(daemon.get_args());
+    let node = Node::start(command);
+    let socket = node.inspect_socket();
+    assert_eq!(socket, config.path().join("edits-0.sock"));
+    assert_eq!(fs::metadata(&socket).unwrap().mode() & 0o777, 0o600);
+    assert_eq!(metric(&node, LISTENING), 1);
+    node.stop(Signal::TERM);
+    assert!(!socket.exists());
 }
 
 #[test]
-fn the_node_works_with_the_service_disabled() {
-    let config = ConfigDir::new(&[(ADDRESS, "off")]);
-    let node = Node::start(config.command());
-    assert_eq!((node.inspect, metric(&node)), (None, None));
-    assert!(node.log().contains("the inspection service is disabled"), "{}", node.log());
-    assert!(!node.log().contains("ERROR"), "{}", node.log());
-}
-
-#[test]
-fn the_service_needs_mutual_tls_if_the_other_ports_restrict_access() {
-    let vouched = Authority::new();
-    let node = vouched.vouch_for("node");
-    let https = [
-        ("dfs.http.policy", "HTTPS_ONLY"),
-        ("dfs.journalnode.https-address", "127.0.0.1:0"),
-        ("dfs.journalnode.https.tls.certificate", node.certificate.to_str().unwrap()),
-        ("dfs.journalnode.https.tls.key", node.key.to_str().unwrap()),
-        ("dfs.journalnode.https.tls.ca", node.authority.to_str().unwrap()),
-    ];
-    let with_certificates = [&https[..], &[("dfs.client.https.need-auth", "true")]].concat();
-    for (settings, is_open) in [
-        (&[("hadoop.security.authorization", "true")][..], false),
-        (&[("hadoop.http.authentication.type", "ldap")], false),
-        (&with_certificates, false),
-        (&https, true),
-    ] {
-        let config = ConfigDir::new(settings);
-        let node = Node::start(config.command());
-        assert_eq!(node.inspect.is_some(), is_open, "{settings:?}");
-        assert_eq!(node.log().contains("mutual TLS is required"), !is_open, "{}", node.log());
+fn the_service_needs_no_setting_if_the_other_ports_restrict_access() {
+    for setting in
+        [("hadoop.security.authorization", "true"), ("hadoop.http.authentication.type", "ldap")]
+    {
+        let config = ConfigDir::new(&[setting]);
+        let _node = Node::start(config.command());
+        config.assert_scrubs();
     }
 }
 
 #[test]
-fn a_port_in_use_is_logged_as_an_error_and_everything_else_is_served() {
-    let taken = TcpListener::bind("127.0.0.1:0").unwrap();
-    let config = ConfigDir::new(&[(ADDRESS, &taken.local_addr().unwrap().to_string())]);
+fn the_socket_of_a_killed_process_is_replaced() {
+    let config = ConfigDir::new(&[]);
+    let killed = Node::start(config.command());
+    let socket = killed.inspect_socket();
+    killed.stop(Signal::KILL);
+    assert!(socket.exists());
     let node = Node::start(config.command());
-    assert_eq!(metric(&node).as_deref(), Some("journalnode_inspect_listening 0"));
-    let log = node.log();
-    let line = log.lines().find(|line| line.contains("ERROR")).unwrap();
-    assert!(line.contains("the inspection service is unavailable"), "{line}");
-    assert!(line.contains(ADDRESS) && line.contains("ss -ltnp"), "{line}");
-    TcpStream::connect(node.rpc).unwrap();
+    assert_eq!(node.inspect_socket(), socket);
+    config.assert_scrubs();
 }
 
 #[test]
-fn a_publicly_reachable_address_causes_a_warning() {
-    let config = ConfigDir::new(&[(ADDRESS, "0.0.0.0:0")]);
+fn a_deleted_socket_is_created_again() {
+    let config = ConfigDir::new(&[]);
     let node = Node::start(config.command());
-    let log = node.log();
-    let line = log.lines().find(|line| line.contains("accepts unauthenticated requests")).unwrap();
-    assert!(line.contains("WARN") && line.contains("tls.certificate"), "{line}");
+    fs::remove_file(node.inspect_socket()).unwrap();
+    node.line_with("creating it again");
+    config.assert_scrubs();
+}
+
+#[test]
+fn paths_may_be_longer_than_a_socket_address() {
+    let parent = ConfigDir::new(&[]);
+    let long = "x".repeat(200);
+    for (name, socket) in
+        [("edits", "edits-0.sock".to_owned()), (&long, format!("{long}-index/inspect-0.sock"))]
+    {
+        let edits = parent.path().join(&long).join(name);
+        let config = ConfigDir::new(&[(EDITS_DIR, edits.to_str().unwrap())]);
+        // The second process has to replace the socket of the first.
+        for _ in 0..2 {
+            let node = Node::start(config.command());
+            assert_eq!(node.inspect_socket(), edits.with_file_name(&socket));
+            config.assert_scrubs();
+        }
+    }
+}
+
+#[test]
+fn the_index_directory_is_used_if_the_parent_of_the_edits_is_not_writable() {
+    let (volume, other) = (ConfigDir::new(&[]), ConfigDir::new(&[]));
+    let (edits, index) = (volume.edits(), other.path().join("index"));
+    fs::create_dir(&edits).unwrap();
+    let set_mode = |mode| rustix::fs::chmod(volume.path(), rustix::fs::Mode::from(mode)).unwrap();
+    set_mode(0o555);
+    let config = ConfigDir::new(&[
+        (EDITS_DIR, edits.to_str().unwrap()),
+        (INDEX_DIR, index.to_str().unwrap()),
+    ]);
+    let node = Node::start(unprivileged(config.command()));
+    assert_eq!(node.inspect_socket(), index.join("inspect-0.sock"));
+    config.assert_scrubs();
+    set_mode(0o700);
+}
+
+#[test]
+fn without_a_socket_the_node_starts_and_reloads_and_removes_nothing() {
+    let config = ConfigDir::new(&[(INDEX_DIR, "off")]);
+    config.write("edits-0.sock", "an operator's file");
+    let mut node = Node::start(config.command());
+    let mut writer = RpcWriter::formatted(node.rpc, J);
+    node.hand_over();
+    writer.segment(1, 3);
+    await_text("edits-0.sock: the file is not a socket", || node.log());
+    assert_eq!(metric(&node, LISTENING), 0);
+    node.stop_successor(Signal::TERM);
+    let kept = fs::read_to_string(config.path().join("edits-0.sock")).unwrap();
+    assert_eq!(kept, "an operator's file");
+}
+
+#[test]
+fn the_socket_of_a_running_process_is_not_taken() {
+    let config = ConfigDir::new(&[]);
+    let path = config.path().join("edits-0.sock");
+    let _listener = UnixListener::bind(&path).unwrap();
+    let inode = fs::metadata(&path).unwrap().ino();
+    let node = Node::start(config.command());
+    assert_eq!(node.inspect_socket(), config.path().join("edits-index/inspect-0.sock"));
+    node.stop(Signal::TERM);
+    assert_eq!(fs::metadata(&path).unwrap().ino(), inode);
 }
 
 #[tokio::test]
 async fn idle_callers_do_not_lock_out_other_callers() {
     let inspected = InspectedNode::start(&[]);
+    let socket = inspected.node.inspect_socket();
     // Open the maximum number of connections, and send nothing on them.
-    let silent: Vec<_> =
-        (0..31).map(|_| TcpStream::connect(inspected.address()).unwrap()).collect();
+    let silent: Vec<_> = (0..31).map(|_| UnixStream::connect(&socket).unwrap()).collect();
     let mut client = soon(inspected.client()).await;
-    client.status().await.unwrap();
+    client.journals().await.unwrap();
     // A connection above the limit is closed. A slot becomes free when another client disconnects.
-    let extra: Vec<_> = (0..4).map(|_| TcpStream::connect(inspected.address()).unwrap()).collect();
-    client.status().await.unwrap();
+    let extra: Vec<_> = (0..4).map(|_| UnixStream::connect(&socket).unwrap()).collect();
+    client.journals().await.unwrap();
     drop((silent, extra));
     soon(async {
-        let node = host_port(inspected.address());
         loop {
-            let again = InspectClient::connect(&node, None).await;
-            let Ok(mut again) = again else { continue };
-            if again.status().await.is_ok() {
+            let Ok(mut again) = inspected.try_client().await else { continue };
+            if again.journals().await.is_ok() {
                 return;
             }
         }
@@ -114,111 +151,21 @@ async fn idle_callers_do_not_lock_out_other_callers() {
 
 #[tokio::test]
 async fn anything_but_grpc_is_disconnected() {
-    use std::io::{Read, Write};
     let inspected = InspectedNode::start(&[]);
-    let mut stream = TcpStream::connect(inspected.address()).unwrap();
+    let mut stream = UnixStream::connect(inspected.node.inspect_socket()).unwrap();
     stream.write_all(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n").unwrap();
     let mut rest = Vec::new();
     // Closed, with or without a reset.
     let _ = stream.read_to_end(&mut rest);
-    inspected.status().await;
+    inspected.client().await.journals().await.unwrap();
 }
 
 #[tokio::test]
 async fn a_request_that_is_too_long_is_refused_without_harm() {
     let inspected = InspectedNode::start(&[]);
     let mut client = inspected.client().await;
-    let request = hadoop_proto::inspect::v1::HistoryRequest {
-        journal: "j".repeat(100_000),
-        ..Default::default()
-    };
+    let request = HistoryRequest { journal: "j".repeat(100_000), limit: 0 };
     let refused = client.history(request).await.unwrap_err().to_string();
     assert!(refused.contains("message length too large"), "{refused}");
-    assert!(client.status().await.is_ok());
-}
-
-const KEYS: [&str; 3] = [
-    "dfs.journalnode.inspect.tls.certificate",
-    "dfs.journalnode.inspect.tls.key",
-    "dfs.journalnode.inspect.tls.client-ca",
-];
-
-/// Converts the files to the type that the inspection service and its clients use.
-fn files(Vouched { certificate, key, authority }: Vouched) -> TlsFiles {
-    TlsFiles { certificate, key, client_ca: authority }
-}
-
-fn settings(files: &TlsFiles) -> Vec<(&'static str, String)> {
-    let text = |path: &Path| path.to_str().unwrap().to_owned();
-    let values = [text(&files.certificate), text(&files.key), text(&files.client_ca)];
-    KEYS.into_iter().zip(values).collect()
-}
-
-fn node_with(files: &TlsFiles) -> InspectedNode {
-    let owned = settings(files);
-    let settings: Vec<_> = owned.iter().map(|(key, value)| (*key, value.as_str())).collect();
-    InspectedNode::start(&settings)
-}
-
-async fn status(node: &InspectedNode, tls: Option<&TlsFiles>) -> Result<String, String> {
-    let client = InspectClient::connect(&host_port(node.address()), tls).await;
-    let mut client = client.map_err(|error| error.to_string())?;
-    client.status().await.map(|status| status.version).map_err(|error| error.to_string())
-}
-
-#[tokio::test]
-async fn only_a_client_with_a_certificate_from_the_ca_is_admitted() {
-    let authority = Authority::new();
-    let node = node_with(&files(authority.vouch_for("node")));
-    let operator = files(authority.vouch_for("operator"));
-    assert!(status(&node, Some(&operator)).await.unwrap().starts_with("3.4.3"));
-
-    let refused = status(&node, None).await.unwrap_err();
-    assert!(
-        refused.contains("closed the connection") && refused.contains("requires TLS"),
-        "{refused}"
-    );
-
-    let other = Authority::new();
-    let stranger = files(other.vouch_for("stranger"));
-    // This client trusts the node, but has no certificate that the node trusts.
-    let stranger = TlsFiles { client_ca: operator.client_ca.clone(), ..stranger };
-    let refused = status(&node, Some(&stranger)).await.unwrap_err();
-    // The node's reason may come too late to be read.
-    let says_so =
-        ["TLS authentication between this tool and", "a client certificate that it trusts"];
-    assert!(says_so.iter().any(|text| refused.contains(text)), "{refused}");
-    assert!(status(&node, Some(&operator)).await.is_ok());
-}
-
-#[tokio::test]
-async fn a_caller_refuses_an_untrusted_node() {
-    let (authority, other) = (Authority::new(), Authority::new());
-    let node = node_with(&files(authority.vouch_for("node")));
-    let operator = files(other.vouch_for("operator"));
-    let refused = status(&node, Some(&operator)).await.unwrap_err();
-    assert!(refused.contains("TLS authentication between this tool and"), "{refused}");
-
-    let plain = InspectedNode::start(&[]);
-    let refused = status(&plain, Some(&operator)).await.unwrap_err();
-    assert!(refused.contains("TLS authentication between this tool and"), "{refused}");
-}
-
-#[test]
-fn invalid_tls_files_disable_the_service_instead_of_leaving_it_unprotected() {
-    let authority = Authority::new();
-    let good = files(authority.vouch_for("node"));
-    let missing = TlsFiles { key: authority.path("no-such-file"), ..good.clone() };
-    let nonsense = TlsFiles { certificate: authority.path("v3"), ..good };
-    for (files, text) in
-        [(missing, "no-such-file"), (nonsense, "do not contain a valid certificate and key")]
-    {
-        let owned = settings(&files);
-        let settings: Vec<_> = owned.iter().map(|(key, value)| (*key, value.as_str())).collect();
-        let config = ConfigDir::new(&settings);
-        let node = Node::start(config.command());
-        assert_eq!(node.inspect, None);
-        let log = node.log();
-        assert!(log.contains("ERROR") && log.contains(text), "{log}");
-    }
+    assert!(client.journals().await.is_ok());
 }

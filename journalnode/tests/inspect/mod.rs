@@ -1,8 +1,9 @@
 //! The inspection service of a running journalnode, over real connections.
 
+mod history;
 mod inspected_node;
 mod listening;
+mod other_users;
 mod scrub;
-mod status;
 
 use crate::support;

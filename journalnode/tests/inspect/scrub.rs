@@ -6,7 +6,7 @@ use hadoop_proto::inspect::v1::{ScrubRequest, ScrubResponse};
 use journalnode::inspect::InspectClient;
 use tonic::Streaming;
 
-use super::inspected_node::{InspectedNode, J, soon};
+use super::inspected_node::{InspectedNode, J, metric, soon};
 
 const NEVER: (&str, &str) = ("dfs.journalnode.scrub.interval", "0");
 const FIRST: &str = "edits_0000000000000000001-0000000000000000003";
@@ -49,12 +49,12 @@ async fn good_segments_are_read_to_their_end() {
         assert_eq!((progress.segments, progress.segments_to_check), (2, 2));
         assert_eq!((summary.segments, summary.bytes, summary.damaged), (2, bytes, 0));
     }
-    let counters = inspected.journal().await.counters.unwrap();
-    assert_eq!((counters.segments_scrubbed, counters.bytes_scrubbed), (4, 2 * bytes));
+    assert_eq!(metric(&inspected.node, "journalnode_scrub_segments_total"), 4);
+    assert_eq!(metric(&inspected.node, "journalnode_scrub_bytes_total"), 2 * bytes);
 }
 
 #[tokio::test]
-async fn a_flipped_bit_is_found_and_shown_in_the_status() {
+async fn a_flipped_bit_is_found_and_shown_in_the_metrics() {
     let inspected = two_segments(&[NEVER]);
     let path = inspected.config.current(J).join(FIRST);
     let mut content = fs::read(&path).unwrap();
@@ -73,8 +73,7 @@ async fn a_flipped_bit_is_found_and_shown_in_the_status() {
     assert!(found.not_healed.as_ref().unwrap().contains("no other JournalNode"), "{found:?}");
     let Some(Event::Summary(summary)) = events.last() else { panic!("{events:?}") };
     assert_eq!((summary.segments, summary.damaged, summary.healed), (2, 1, 0));
-    let damaged = inspected.journal().await.damaged_segments;
-    assert_eq!((damaged.len(), damaged[0].first_txid), (1, 1));
+    assert_eq!(metric(&inspected.node, "journalnode_damaged_segments"), 1);
 }
 
 /// At this pace a segment takes minutes.
@@ -86,7 +85,6 @@ async fn scrubs_run_one_at_a_time_and_an_urgent_scrub_is_not_throttled() {
     let (mut slow, mut fast) = (inspected.client().await, inspected.client().await);
     let mut paced = scrub(&mut slow, ScrubRequest::default()).await;
     soon(paced.message()).await.unwrap().unwrap();
-    assert!(inspected.status().await.scrub.unwrap().requested_running);
     let mut second = scrub(&mut fast, ScrubRequest { journal: None, unpaced: true }).await;
     let refused = soon(second.message()).await.unwrap_err();
     assert_eq!(refused.code(), tonic::Code::FailedPrecondition, "{refused}");
@@ -105,6 +103,17 @@ async fn a_slow_scrub_does_not_delay_shutdown() {
     soon(paced.message()).await.unwrap().unwrap();
     inspected.node.signal(rustix::process::Signal::TERM);
     assert_eq!(inspected.node.wait().status, Some(143));
+}
+
+#[tokio::test]
+async fn a_node_that_dies_is_reported_as_a_lost_connection() {
+    let inspected = two_segments(&[NEVER, SLOW]);
+    let mut client = inspected.client().await;
+    let mut paced = scrub(&mut client, ScrubRequest::default()).await;
+    soon(paced.message()).await.unwrap().unwrap();
+    inspected.node.signal(rustix::process::Signal::KILL);
+    let message = client.failed(&soon(paced.message()).await.unwrap_err()).to_string();
+    assert!(message.starts_with("lost the connection to "), "{message}");
 }
 
 #[tokio::test]

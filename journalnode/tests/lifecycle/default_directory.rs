@@ -18,7 +18,6 @@ fn without_edits_dir() -> ConfigDir {
     let settings = [
         ("dfs.journalnode.rpc-address", "127.0.0.1:0"),
         ("dfs.journalnode.http-address", "127.0.0.1:0"),
-        ("dfs.journalnode.inspect-address", "127.0.0.1:0"),
         ("dfs.namenode.shared.edits.dir", "qjournal://127.0.0.1:1;127.0.0.1:2/j"),
     ];
     config.write("hdfs-site.xml", &site_file(&settings));

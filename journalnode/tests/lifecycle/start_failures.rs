@@ -138,7 +138,6 @@ fn invalid_values_that_the_node_can_do_without_are_logged() {
         ("dfs.journalnode.free-space.reserve.bytes", "-1"),
         ("dfs.journalnode.edit-cache-size.bytes", "-5"),
         ("dfs.journalnode.index.dir", "relative"),
-        ("dfs.journalnode.inspect-address", "a:b"),
         ("dfs.journalnode.restart.shutdown-wait", "long"),
         ("dfs.image.transfer.timeout", "soon"),
         ("dfs.image.transfer.bandwidthPerSec", "fast"),

@@ -33,15 +33,14 @@ impl Cluster {
     }
 
     pub async fn start(settings: &[(&str, &str)]) -> Self {
-        let settings = [&[("dfs.journalnode.inspect-address", "off")], settings].concat();
         let mut cluster = Self { nodes: Vec::new(), targets: Vec::new() };
         for _ in 0..3 {
-            let mut node = Served::start_with(&settings).await;
+            let mut node = Served::start_with(settings).await;
             let rpc = format!("127.0.0.1:{}", node.rpc_port());
             let http = format!("127.0.0.1:{}", node.http_port());
             let ports =
                 [("dfs.journalnode.rpc-address", &*rpc), ("dfs.journalnode.http-address", &*http)];
-            node.configure(&[&ports, &settings[..]].concat());
+            node.configure(&[&ports, settings].concat());
             cluster.targets.push(Target::new("127.0.0.1", node.rpc_port()));
             cluster.nodes.push(node);
         }

@@ -17,7 +17,7 @@ use super::journal::{released_journal, write_journal};
 use crate::support::hand_over::{frame, lock, receive, send, start_successor};
 use crate::support::served::{J, finalized, segment};
 use crate::support::site::await_text;
-use crate::support::{ConfigDir, Node, RawConnection, bare_command, requests};
+use crate::support::{Authority, ConfigDir, Node, RawConnection, bare_command, requests};
 
 fn message(name: &str) -> Value {
     json_fixture(&format!("hand-over/{name}.json"))
@@ -96,7 +96,13 @@ fn writes_the_messages_of_the_old_process() {
     await_text("complete", || fs::read_to_string(file("status")).unwrap_or_default());
 
     let received = File::open(file("received")).unwrap();
-    for name in ["hello", "journal", "connection", "end", "go"] {
+    // Without an inspection port, no socket is sent in that position.
+    let mut hello = message("hello");
+    hello["Hello"]["inspect"] = Value::Null;
+    let sent = receive(&received);
+    record_json("hand-over/hello.json", &sent);
+    assert_has_values(&hello, &sent, &[]);
+    for name in ["journal", "connection", "end", "go"] {
         assert_is_message(name, &receive(&received), &["directory", "at_ms", "secs", "nanos"]);
     }
 }
@@ -121,6 +127,36 @@ fn takes_over_a_journal_and_the_connection_of_its_writer() {
     client.call("finalizeLogSegment", &finalize).ok::<()>();
     let stored = fs::read(successor.config.current(J).join(finalized(4, 6))).unwrap();
     assert_eq!(stored, segment(4, 6));
+}
+
+#[test]
+fn takes_the_https_socket_that_follows_the_inspection_port() {
+    let authority = Authority::new();
+    let vouched = authority.vouch_for("node");
+    let own = vouched.https();
+    for (policy, serves_http) in [("HTTPS_ONLY", false), ("HTTP_AND_HTTPS", true)] {
+        let mut settings = vec![("dfs.http.policy", policy)];
+        settings.extend(own.iter().map(|(key, value)| (*key, value.as_str())));
+        let config = ConfigDir::new(&settings);
+        let (process, channel) = start_successor(&config);
+        let [listener, http, inspect, https] =
+            [(); 4].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
+        let successor = Successor { config, process, channel, listener };
+        let mut hello = message("hello");
+        hello["Hello"]["http"] = json!(serves_http.then_some("127.0.0.1:0"));
+        hello["Hello"]["https"] = json!("127.0.0.1:0");
+        let sockets =
+            [Some(&successor.listener), serves_http.then_some(&http), Some(&inspect), Some(&https)];
+        let sockets: Vec<_> = sockets.into_iter().flatten().map(AsFd::as_fd).collect();
+        send(&successor.channel, &hello, &sockets);
+        assert_is_message("ready", &receive(&successor.channel), &[]);
+        send(&successor.channel, &message("end"), &[]);
+        assert_is_message("verified", &receive(&successor.channel), &[]);
+        send(&successor.channel, &message("go"), &[]);
+
+        let url = format!("https://{}/live", https.local_addr().unwrap());
+        tokio::runtime::Runtime::new().unwrap().block_on(vouched.page(&url)).unwrap();
+    }
 }
 
 /// A real security context needs a KDC. The refusal shows that the new process has parsed the keys.

@@ -55,11 +55,10 @@ fn report(node: &Node) -> Value {
 }
 
 /// Waits until the index has the last event of [`write_journal`], and returns all events.
-fn history(config: &ConfigDir, node: &Node) -> Value {
+fn history(config: &ConfigDir) -> Value {
     let read = || {
         let mut command = config.command();
-        let address = node.inspect.unwrap().to_string();
-        command.args(["history", "--json", "--journal", J, "--node", &address]);
+        command.args(["history", "--json", "--journal", J]);
         run_to_the_end(command).log
     };
     await_text(r#""first_txid":4"#, read);
@@ -83,7 +82,7 @@ fn writes_the_files_of_a_journal() {
     let node = Node::start(config.command());
     let _writer = write_journal(&node);
     replay(&node, "reportArchive", "rpc/archive-report.json");
-    record_json("journal-history.json", &history(&config, &node));
+    record_json("journal-history.json", &history(&config));
     node.stop(Signal::TERM);
     record_directory("journal/edits", &config.edits());
     record_directory("journal/edits-index", &config.path().join("edits-index"));
@@ -126,7 +125,7 @@ fn reads_the_history_in_an_index() {
     let config = released_journal();
     let node = Node::start(config.command());
     report(&node);
-    assert_has_values(&json_fixture("journal-history.json"), &history(&config, &node), &[]);
+    assert_has_values(&json_fixture("journal-history.json"), &history(&config), &[]);
 }
 
 /// The peers do not confirm the note, so the node passes its content on to the next process.

@@ -20,7 +20,6 @@ async fn relays_the_overview_of_a_controller() {
             serve(ZKFC_PROTOCOL, move |call| (call.method == "getOverview").then(|| reply.clone()));
         let port = controller.await.port().to_string();
         let mut node = Served::start_with(&[
-            ("dfs.journalnode.inspect-address", "127.0.0.1:0"),
             ("dfs.nameservices", "j"),
             ("dfs.ha.namenodes.j", "nn1"),
             ("dfs.namenode.rpc-address.j.nn1", &namenode),

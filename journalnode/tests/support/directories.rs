@@ -22,7 +22,6 @@ impl ConfigDir {
             ("dfs.journalnode.edits.dir", edits.to_str().unwrap()),
             ("dfs.journalnode.rpc-address", "127.0.0.1:0"),
             ("dfs.journalnode.http-address", "127.0.0.1:0"),
-            ("dfs.journalnode.inspect-address", "127.0.0.1:0"),
         ];
         config.write("hdfs-site.xml", &site_file(defaults.iter().chain(settings)));
         config
@@ -51,6 +50,13 @@ impl ConfigDir {
         let mut command = bare_command();
         command.arg("--config").arg(self.path());
         command
+    }
+
+    /// Asserts that `journalnode scrub` reaches the daemon that runs with these site files.
+    #[track_caller]
+    pub fn assert_scrubs(&self) {
+        let output = self.command().arg("scrub").output().unwrap();
+        assert!(output.status.success(), "{output:?}");
     }
 }
 

@@ -36,7 +36,7 @@ pub fn frame(message: &Value) -> Vec<u8> {
 
 pub fn send(mut channel: &UnixStream, message: &Value, descriptors: &[BorrowedFd<'_>]) {
     let frame = frame(message);
-    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(3))];
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(4))];
     let mut control = SendAncillaryBuffer::new(&mut space);
     if !descriptors.is_empty() {
         control.push(SendAncillaryMessage::ScmRights(descriptors));

@@ -1,5 +1,6 @@
 use std::io::{BufRead, BufReader};
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::process::{Child, ChildStderr, Command, ExitStatus, Output, Stdio};
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Mutex};
@@ -22,8 +23,6 @@ pub struct Node {
     pub http: SocketAddr,
     /// The port with TLS, if it is served.
     pub https: Option<SocketAddr>,
-    /// The address of the inspection service, if it listens.
-    pub inspect: Option<SocketAddr>,
     /// The process that took over from the one that was started.
     successor: Option<Pid>,
 }
@@ -52,23 +51,25 @@ impl Node {
             move || follow(stderr, &log, &line)
         });
         let nowhere = SocketAddr::from(([0, 0, 0, 0], 0));
-        let mut node = Self {
-            child,
-            log,
-            lines,
-            rpc: nowhere,
-            http: nowhere,
-            https: None,
-            inspect: None,
-            successor: None,
-        };
+        let mut node =
+            Self { child, log, lines, rpc: nowhere, http: nowhere, https: None, successor: None };
         let serving = node.line_with("serving RPC on ");
         node.rpc = address_after("RPC on ", &serving).unwrap();
         node.https = address_after("HTTPS on ", &serving);
         node.http = address_after("HTTP on ", &serving).or(node.https).unwrap();
-        // That line comes last.
-        node.inspect = inspect_address(&node.log());
         node
+    }
+
+    /// Waits until the inspection service listens, and returns the path of its first socket.
+    pub fn inspect_socket(&self) -> PathBuf {
+        let deadline = Instant::now() + WAIT_TIMEOUT;
+        loop {
+            if let Some((_, rest)) = self.log().split_once("inspection service listening on ") {
+                return rest.lines().next().unwrap().into();
+            }
+            assert!(Instant::now() < deadline, "there is no socket:\n{}", self.log());
+            thread::sleep(POLL);
+        }
     }
 
     pub fn pid(&self) -> Pid {
@@ -229,11 +230,6 @@ fn follow(stderr: ChildStderr, log: &Mutex<String>, lines: &Sender<String>) {
         }
         let _ = lines.send(line);
     }
-}
-
-/// From `… inspection service listening on 127.0.0.1:8486`.
-fn inspect_address(log: &str) -> Option<SocketAddr> {
-    log.lines().find_map(|line| address_after("inspection service listening on ", line))
 }
 
 /// From `… serving RPC on 127.0.0.1:8485, HTTP on 127.0.0.1:8480, HTTPS on 127.0.0.1:8481`.

@@ -98,9 +98,4 @@ impl Quorum {
     pub fn config(&self) -> String {
         self.configs[0].path().to_str().unwrap().to_owned()
     }
-
-    /// `HOST:PORT` of a node's inspection service.
-    pub fn inspect(&self, node: usize) -> String {
-        self.nodes[node].as_ref().unwrap().inspect.unwrap().to_string()
-    }
 }

@@ -54,7 +54,6 @@ impl Member {
         let own = [
             format!("dfs.journalnode.rpc-address={}:{PORT}", self.host),
             format!("dfs.journalnode.http-address={}:0", self.host),
-            "dfs.journalnode.inspect-address=off".to_owned(),
         ];
         let settings = own.iter().chain(&self.settings);
         let settings: Vec<_> = settings.map(|setting| setting.split_once('=').unwrap()).collect();

@@ -1,7 +1,6 @@
 //! A part of the daemon fails, and the daemon continues without it.
 
 use std::fs;
-use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
@@ -19,7 +18,10 @@ struct RunningNode {
 
 impl RunningNode {
     fn start(settings: &[(&str, &str)]) -> Self {
-        let config = ConfigDir::new(settings);
+        Self::start_in(ConfigDir::new(settings))
+    }
+
+    fn start_in(config: ConfigDir) -> Self {
         let node = Node::start(unprivileged(config.command()));
         let mut writer = RpcWriter::formatted(node.rpc, "j");
         writer.segment(1, 2);
@@ -57,18 +59,26 @@ impl RunningNode {
 
 #[test]
 fn a_part_that_cannot_start_is_named_and_the_node_stays_in_sync() {
-    let taken = TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = taken.local_addr().unwrap().to_string();
     let running = RunningNode::start(&[
         ("dfs.journalnode.index.dir", "/proc/index"),
-        ("dfs.journalnode.inspect-address", &address),
         (SHARED_EDITS, "qjournal://127.0.0.1:port/j"),
     ]);
-    running.await_failure("the inspection service", &address);
     running.await_failure("the index", "/proc/index");
     running.await_failure("the syncer", SHARED_EDITS);
     running.await_failure("the coordination of restarts", SHARED_EDITS);
     assert_eq!(running.run("status").status, 0);
+}
+
+#[test]
+fn the_inspection_service_is_named_until_it_has_a_socket() {
+    let config = ConfigDir::new(&[("dfs.journalnode.index.dir", "/proc/index")]);
+    let obstacle = config.path().join("edits-0.sock");
+    fs::create_dir(&obstacle).unwrap();
+    let running = RunningNode::start_in(config);
+    running.await_failure("the inspection service", "/proc/index/inspect-0.sock");
+    assert_eq!(running.run("status").status, 0);
+    fs::remove_dir(obstacle).unwrap();
+    running.await_output(|out| !out.is_empty() && !out.contains("the inspection service"));
 }
 
 #[test]
@@ -84,11 +94,13 @@ fn the_https_client_is_named_if_its_ca_is_missing() {
 
 #[test]
 fn a_disabled_part_has_not_failed() {
-    let running = RunningNode::start(&[
+    let config = ConfigDir::new(&[
         ("dfs.journalnode.index.dir", "off"),
-        ("dfs.journalnode.inspect-address", "off"),
         ("dfs.journalnode.enable.sync", "false"),
     ]);
+    // Without an index, the inspection socket is optional too.
+    fs::create_dir(config.path().join("edits-0.sock")).unwrap();
+    let running = RunningNode::start_in(config);
     running.await_no_failure();
 }
 

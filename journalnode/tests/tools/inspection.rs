@@ -2,10 +2,11 @@ use std::fs;
 
 use super::live::{Ran, tool};
 use super::quorum::{ALL, Quorum};
+use super::support::ConfigDir;
 
 fn history(quorum: &Quorum, options: &[&str]) -> Ran {
-    let (config, node) = (quorum.config(), quorum.inspect(0));
-    tool(["history", "--config", &config, "--node", &node].iter().chain(options))
+    let config = quorum.config();
+    tool(["history", "--config", &config].iter().chain(options))
 }
 
 /// Waits for an event, because events are recorded asynchronously.
@@ -42,14 +43,12 @@ fn a_table_of_events_with_times_and_callers() {
 #[test]
 fn what_cannot_be_known_is_reported_as_unknown() {
     let quorum = Quorum::start(&[]);
-    let node = quorum.inspect(0);
     for (arguments, text) in [
-        (vec!["--node", "127.0.0.1:1"], "nothing is listening on 127.0.0.1:1"),
-        (vec!["--node", &node], "specify a journal with --journal"),
-        (vec!["--node", &node, "--journal", "j"], "\"j\": the journal is not formatted"),
-        (vec!["--limit", "0"], "--limit"),
+        (&[][..], "specify a journal with --journal"),
+        (&["--journal", "j"], "\"j\": the journal is not formatted"),
+        (&["--limit", "0"], "--limit"),
     ] {
-        let ran = tool(std::iter::once("history").chain(arguments));
+        let ran = history(&quorum, arguments);
         assert_eq!(ran.status, 2, "{ran:?}");
         assert!(ran.err.contains(text), "no {text} in {ran:?}");
     }
@@ -60,8 +59,8 @@ const NEVER: (&str, &str) = ("dfs.journalnode.scrub.interval", "0");
 const FIRST: &str = "edits_0000000000000000001-0000000000000000003";
 
 fn scrub(quorum: &Quorum, options: &[&str]) -> Ran {
-    let (config, node) = (quorum.config(), quorum.inspect(0));
-    tool(["scrub", "--config", &config, "--node", &node].iter().chain(options))
+    let config = quorum.config();
+    tool(["scrub", "--config", &config].iter().chain(options))
 }
 
 #[test]
@@ -98,27 +97,32 @@ fn damage_is_found_and_the_status_shows_it_too() {
 }
 
 #[test]
-fn an_unreachable_node_or_a_disabled_service_is_reported() {
+fn a_missing_node_and_invalid_arguments_are_reported() {
+    let config = ConfigDir::new(&[]);
+    let missing = format!("nothing is listening on {}-0.sock or ", config.edits().display());
     for (arguments, text) in [
-        (vec!["--node", "127.0.0.1:1"], "nothing is listening on 127.0.0.1:1"),
-        (vec!["-D", "dfs.journalnode.inspect-address=off"], "--node HOST:PORT"),
-        (vec!["-D", "dfs.journalnode.inspect-address=127.0.0.1:1"], "nothing is listening"),
-        (vec!["-D", "dfs.journalnode.inspect.tls.key=/k"], "certificate, key and client-ca"),
-        (vec!["--node", "a_b:1"], "--node"),
-        (vec!["surplus"], "unexpected argument 'surplus'"),
+        (&[][..], missing.as_str()),
+        (&["-D", "dfs.journalnode.rpc-address=a:b"], "dfs.journalnode.rpc-address"),
+        (&["surplus"], "unexpected argument 'surplus'"),
     ] {
-        let ran = tool(std::iter::once("scrub").chain(arguments));
+        let ran =
+            tool(["scrub", "--config", config.path().to_str().unwrap()].iter().chain(arguments));
         assert_eq!(ran.status, 2, "{ran:?}");
         assert!(ran.err.contains(text), "no {text} in {ran:?}");
     }
 }
 
-/// As an operator on the node runs it: without saying where the node is.
 #[test]
-fn the_local_node_is_found_by_the_configuration() {
-    let quorum = Quorum::formatted(&[NEVER]);
-    let address = format!("dfs.journalnode.inspect-address={}", quorum.inspect(2));
-    let config = quorum.configs[2].path().to_str().unwrap();
-    let ran = tool(["scrub", "--config", config, "-D", &address, "--json"]);
-    assert_eq!((ran.status, &ran.json_lines()[0]["segments"]), (0, &0.into()), "{ran:?}");
+fn each_node_on_a_host_is_found_by_its_configuration() {
+    let mut quorum = Quorum::formatted(&[NEVER]);
+    quorum.segment(&[0, 1], 1, 3);
+    quorum.segment(&[0], 4, 6);
+    for (config, segments) in quorum.configs.iter().zip([2, 1, 0]) {
+        let ran = tool(["scrub", "--config", config.path().to_str().unwrap(), "--json"]);
+        assert_eq!(
+            (ran.status, &ran.json_lines()[0]["segments"]),
+            (0, &segments.into()),
+            "{ran:?}"
+        );
+    }
 }

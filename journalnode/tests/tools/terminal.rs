@@ -85,8 +85,8 @@ fn scrub_shows_the_progress_of_the_node() {
     let mut quorum = Quorum::formatted(&[("dfs.journalnode.scrub.interval", "0")]);
     quorum.segment(&ALL, 1, 3);
     quorum.segment(&ALL, 4, 6);
-    let (config, node) = (quorum.config(), quorum.inspect(0));
-    let arguments = ["scrub", "--config", &config, "--node", &node];
+    let config = quorum.config();
+    let arguments = ["scrub", "--config", &config];
     let piped = tool(arguments);
     assert_eq!((piped.status, piped.err.as_str()), (0, ""));
     let shown = on_terminal(command(arguments), 80, None);

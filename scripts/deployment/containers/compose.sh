@@ -43,6 +43,7 @@ kill_active_namenode() {
   remember_namenodes
   await_namenodes
   assert_healthy
+  journalnode history --limit 1 >/dev/null || fail "journalnode history does not work in the container"
 }
 
 # in_network_of PID COMMAND…: runs a program of the node in the network namespace of a container.

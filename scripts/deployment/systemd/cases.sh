@@ -45,6 +45,8 @@ test_reload_then_restart() {
   in_parallel restart_journalnode "${ALL_HOSTS[@]}"
   in_parallel expect_never_killed "${ALL_HOSTS[@]}"
   wait_for_sync
+  # The tools run outside the sandbox.
+  must node3 'sudo -u hdfs journalnode history && journalnode scrub --unpaced'
   expect_no_failover
 }
 

@@ -84,9 +84,8 @@ const LOG4J: &str = "log4j.rootLogger=WARN,console\n\
     log4j.appender.console.layout=org.apache.log4j.PatternLayout\n\
     log4j.appender.console.layout.ConversionPattern=%d{ISO8601} %p %c{2}: %m%n\n";
 
-/// Disables two features that clients cannot see, which saves a quarter of a node's startup work.
-const UNSEEN: [&str; 4] =
-    ["-D", "dfs.journalnode.index.dir=off", "-D", "dfs.journalnode.inspect-address=off"];
+/// Disables the index, which clients cannot see, to reduce a node's startup work.
+const UNSEEN: [&str; 2] = ["-D", "dfs.journalnode.index.dir=off"];
 
 /// Returns the command of a JournalNode, a word per line, with `@CONF@` where its conf folder goes.
 fn journalnode_command() -> Result<String> {

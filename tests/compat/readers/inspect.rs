@@ -20,7 +20,7 @@ const END_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Leaves nn1 killed, and nn2 active.
 pub(super) fn follow_a_failover(root: &Path, cluster: &mut Cluster) -> Result<()> {
-    let node = cluster.journalnodes[0].inspect_address().to_string();
+    let node_conf = cluster.journalnodes[0].conf_dir().display().to_string();
     let conf = cluster.namenodes[0].conf_dir().display().to_string();
     let follower = Follower::start(root, &conf)?;
 
@@ -38,7 +38,7 @@ pub(super) fn follow_a_failover(root: &Path, cluster: &mut Cluster) -> Result<()
     let end = i64::try_from(end)?;
     follower.await_every_txid(end)?;
     follower.interrupt()?;
-    ensure_history(&node)
+    ensure_history(&node_conf)
 }
 
 /// `changes --follow`, which writes to a file.
@@ -91,10 +91,10 @@ fn txid(line: &Value) -> i64 {
 }
 
 /// Expects both writers with their addresses, all segments, and the recovery at the failover.
-fn ensure_history(node: &str) -> Result<()> {
+fn ensure_history(conf: &str) -> Result<()> {
     // History events are written asynchronously.
     let events = wait_until("both rolls and the failover in the history", FOLLOW_TIMEOUT, || {
-        let (status, events) = tool(&["history", "--node", node, "--json", "--limit", "1000"])?;
+        let (status, events) = tool(&["history", "--config", conf, "--json", "--limit", "1000"])?;
         ensure!(status == 0, "history: {events:?}");
         let finalized = events.iter().filter(|event| event["what"] == "segment-finalized");
         Ok((finalized.count() >= 3).then_some(events))
@@ -115,7 +115,7 @@ fn ensure_history(node: &str) -> Result<()> {
 /// A flipped bit in a finalized segment is detected, and repaired from Hadoop's JournalNodes.
 pub(super) fn heal_a_segment(cluster: &Cluster) -> Result<()> {
     let node = &cluster.journalnodes[0];
-    let address = node.inspect_address().to_string();
+    let conf = node.conf_dir().display().to_string();
     let segment = held_everywhere(cluster)?;
     let file = cluster.journal_dirs()[0].current().join(&segment);
     let good = fs::read(&file)?;
@@ -124,7 +124,7 @@ pub(super) fn heal_a_segment(cluster: &Cluster) -> Result<()> {
     *bad.get_mut(middle).context("an empty segment")? ^= 1;
     fs::write(&file, &bad)?;
     let (status, events) =
-        tool(&["scrub", "--node", &address, "--journal", NAMESERVICE, "--json", "--unpaced"])?;
+        tool(&["scrub", "--config", &conf, "--journal", NAMESERVICE, "--json", "--unpaced"])?;
     ensure!(status == 1, "scrub: {status}, {events:?}");
     let [found, end] = &events[..] else { bail!("one finding, and the end: {events:?}") };
     ensure!(found["verdict"] == "healed", "{found}");
@@ -137,7 +137,7 @@ pub(super) fn heal_a_segment(cluster: &Cluster) -> Result<()> {
     let healed = node.metric("journalnode_segments_healed_total{journal=\"ns1\"}")?;
     let damaged = node.metric("journalnode_damaged_segments{journal=\"ns1\"}")?;
     ensure!((healed, damaged) == (1.0, 0.0), "{healed} healed, {damaged} damaged");
-    let (status, events) = tool(&["scrub", "--node", &address, "--json", "--unpaced"])?;
+    let (status, events) = tool(&["scrub", "--config", &conf, "--json", "--unpaced"])?;
     ensure!(status == 0, "scrub again: {events:?}");
     Ok(())
 }

@@ -103,7 +103,6 @@ impl Host {
             site.set(key, format!("localhost:{port}"));
         }
         site.set("dfs.journalnode.edits.dir", conf_dir.join("edits").display())
-            .set("dfs.journalnode.inspect-address", "off")
             .set("dfs.nameservices", "ns")
             .set("dfs.ha.namenodes.ns", "nn1,nn2")
             .set("dfs.ha.namenode.id", "nn1")

@@ -57,7 +57,6 @@ pub struct JournalNode {
     root: PathBuf,
     rpc: PortLease,
     http: PortLease,
-    inspect: PortLease,
     daemon: Option<Daemon>,
     launcher: Launcher,
     jvm: Jvm,
@@ -67,14 +66,13 @@ pub struct JournalNode {
 impl JournalNode {
     /// Creates a JournalNode that keeps everything under `root`; not started.
     pub fn new(name: &str, kind: JournalNodeKind, root: &Path) -> Result<Self> {
-        let (rpc, http, inspect) = (PortLease::take()?, PortLease::take()?, PortLease::take()?);
+        let (rpc, http) = (PortLease::take()?, PortLease::take()?);
         Ok(Self {
             name: name.into(),
             kind,
             root: root.join(name),
             rpc,
             http,
-            inspect,
             daemon: None,
             launcher: Launcher::here(),
             jvm: Jvm::Quick,
@@ -89,7 +87,6 @@ impl JournalNode {
             .set("dfs.journalnode.http-address", self.http.address())
             // One port is enough: no test has a node with both.
             .set("dfs.journalnode.https-address", self.http.address())
-            .set("dfs.journalnode.inspect-address", self.inspect.address())
             .set("dfs.journalnode.edits.dir", self.root.join("edits").display())
             .set("hadoop.tmp.dir", self.root.join("tmp").display());
         site.write(&self.conf_dir())
@@ -192,11 +189,6 @@ impl JournalNode {
     /// Returns the address of `/getJournal` and `/jmx`.
     pub fn http_address(&self) -> SocketAddrV4 {
         self.http.address()
-    }
-
-    /// Returns the address of the inspection service, which Hadoop's JournalNode lacks.
-    pub fn inspect_address(&self) -> SocketAddrV4 {
-        self.inspect.address()
     }
 
     /// Returns a metric of `journalnode` by its name and labels.

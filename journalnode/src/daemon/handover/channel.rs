@@ -151,7 +151,7 @@ pub(super) enum Message {
         rpc: SocketAddr,
         /// The configured HTTP address, if HTTP is served.
         http: Option<SocketAddr>,
-        /// The configured address of the inspection service, if it is served.
+        /// The TCP address of the inspection service in version 0.2. Later versions send `None`.
         inspect: Option<SocketAddr>,
         /// The configured HTTPS address, if HTTPS is served.
         https: Option<SocketAddr>,

@@ -47,7 +47,7 @@ impl Predecessor {
     /// Waits for the predecessor's first message, which carries the listening sockets.
     pub(crate) async fn greeted(self) -> Result<(GreetedPredecessor, Sockets), HandOverError> {
         let (channel, incoming) = receive(self.0).await?;
-        let ReceivedMessage { message, descriptors, .. } = incoming;
+        let ReceivedMessage { message, mut descriptors, .. } = incoming;
         let Message::Hello { version, rpc, http, inspect, https, .. } = message else {
             let why = "the first message from the running process was not Hello";
             return Err(refuse(channel, why.to_owned()).await);
@@ -60,7 +60,12 @@ impl Predecessor {
             );
             return Err(refuse(channel, why).await);
         }
-        let addresses = Addresses { rpc, http, inspect, https };
+        // The sockets are sent by position, and that of the inspection port precedes that of HTTPS.
+        let inspect_position = 1 + usize::from(http.is_some());
+        if inspect.is_some() && inspect_position < descriptors.len() {
+            drop(descriptors.remove(inspect_position));
+        }
+        let addresses = Addresses { rpc, http, https };
         let standby = GreetedPredecessor { channel };
         Ok((standby, Sockets::new(&addresses, descriptors)))
     }

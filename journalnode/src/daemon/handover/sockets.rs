@@ -11,31 +11,28 @@ use hadoop_ipc::server::{Protocol, Server, ServerOptions};
 use tracing::info;
 
 use crate::http::HttpListener;
-use crate::inspect::{InspectAddress, InspectError, InspectServer};
 use crate::tls::ServerTls;
 
 /// A server whose listening socket can be passed to another process.
 pub(crate) trait Listener: Sized {
     type Options;
-    type Error;
 
     /// Opens a new socket.
-    async fn listen(address: SocketAddr, options: Self::Options) -> Result<Self, Self::Error>;
+    async fn listen(address: SocketAddr, options: Self::Options) -> io::Result<Self>;
 
     /// Returns a duplicate of the listening socket's descriptor.
     fn pack(&self) -> io::Result<OwnedFd>;
 
     /// Creates the server from a socket inherited from another process.
-    fn unpack(socket: TcpListener, options: Self::Options) -> Result<Self, Self::Error>;
+    fn unpack(socket: TcpListener, options: Self::Options) -> io::Result<Self>;
 }
 
 /// The configured addresses of this node.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Addresses {
     pub(crate) rpc: SocketAddr,
-    /// The HTTP, inspection and HTTPS addresses are each `None` if that port is not served.
+    /// The HTTP and HTTPS addresses are each `None` if that port is not served.
     pub(crate) http: Option<SocketAddr>,
-    pub(crate) inspect: Option<SocketAddr>,
     pub(crate) https: Option<SocketAddr>,
 }
 
@@ -44,7 +41,6 @@ pub(crate) struct Addresses {
 pub(crate) enum Endpoint {
     Rpc,
     Http,
-    Inspect,
     Https,
 }
 
@@ -58,13 +54,11 @@ pub(crate) struct Sockets {
 }
 
 impl Addresses {
-    /// Returns the addresses in the order in which their sockets are sent. Releases without HTTPS
-    /// ignore the last address.
+    /// Returns the addresses in the order in which their sockets are sent.
     fn endpoints(&self) -> impl Iterator<Item = (Endpoint, SocketAddr)> {
         let endpoints = [
             (Endpoint::Rpc, Some(self.rpc)),
             (Endpoint::Http, self.http),
-            (Endpoint::Inspect, self.inspect),
             (Endpoint::Https, self.https),
         ];
         endpoints.into_iter().filter_map(|(endpoint, address)| Some((endpoint, address?)))
@@ -84,7 +78,7 @@ impl Sockets {
         endpoint: Endpoint,
         address: SocketAddr,
         options: L::Options,
-    ) -> Result<L, L::Error> {
+    ) -> io::Result<L> {
         let listener = match self.take(endpoint, address) {
             Some(socket) => L::unpack(socket, options)?,
             None => L::listen(address, options).await?,
@@ -100,7 +94,6 @@ impl Sockets {
             rpc: address(Endpoint::Rpc)
                 .ok_or_else(|| io::Error::other("there is no listening RPC socket"))?,
             http: address(Endpoint::Http),
-            inspect: address(Endpoint::Inspect),
             https: address(Endpoint::Https),
         };
         let packed =
@@ -130,7 +123,6 @@ impl Sockets {
 
 impl Listener for Server {
     type Options = (ServerOptions, Vec<Arc<dyn Protocol>>);
-    type Error = io::Error;
 
     async fn listen(address: SocketAddr, (options, protocols): Self::Options) -> io::Result<Self> {
         Self::bind(address, options, protocols).await
@@ -147,7 +139,6 @@ impl Listener for Server {
 
 impl Listener for HttpListener {
     type Options = Option<ServerTls>;
-    type Error = io::Error;
 
     async fn listen(address: SocketAddr, tls: Self::Options) -> io::Result<Self> {
         Self::bind(address, tls)
@@ -162,23 +153,6 @@ impl Listener for HttpListener {
     }
 }
 
-impl Listener for InspectServer {
-    type Options = InspectAddress;
-    type Error = InspectError;
-
-    async fn listen(address: SocketAddr, wanted: Self::Options) -> Result<Self, InspectError> {
-        Self::bind(&InspectAddress { address, ..wanted }).await
-    }
-
-    fn pack(&self) -> io::Result<OwnedFd> {
-        self.listener()
-    }
-
-    fn unpack(socket: TcpListener, wanted: Self::Options) -> Result<Self, InspectError> {
-        Self::resume(socket, &wanted)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -187,7 +161,7 @@ mod tests {
     async fn sockets_are_packed_in_the_released_order_regardless_of_opening_order() {
         let (mut sockets, asked) = (Sockets::default(), "127.0.0.1:0".parse().unwrap());
         let mut bound = Vec::new();
-        for endpoint in [Endpoint::Https, Endpoint::Inspect, Endpoint::Http, Endpoint::Rpc] {
+        for endpoint in [Endpoint::Https, Endpoint::Http, Endpoint::Rpc] {
             let listener: HttpListener = sockets.open(endpoint, asked, None).await.unwrap();
             bound.insert(0, listener.address());
         }
@@ -202,11 +176,11 @@ mod tests {
         let sockets = [open(), open()];
         let [rpc, http] = sockets.each_ref().map(|socket| socket.local_addr().unwrap());
         let asked: SocketAddr = "127.0.0.1:0".parse().unwrap();
-        let addresses = Addresses { rpc: asked, http: Some(asked), inspect: None, https: None };
+        let addresses = Addresses { rpc: asked, http: Some(asked), https: None };
         let mut sockets = Sockets::new(&addresses, sockets.map(OwnedFd::from).into());
         assert!(sockets.take(Endpoint::Http, "127.0.0.1:1".parse().unwrap()).is_none());
         assert_eq!(sockets.take(Endpoint::Http, asked).unwrap().local_addr().unwrap(), http);
         assert_eq!(sockets.take(Endpoint::Rpc, asked).unwrap().local_addr().unwrap(), rpc);
-        assert!(sockets.take(Endpoint::Inspect, asked).is_none());
+        assert!(sockets.take(Endpoint::Https, asked).is_none());
     }
 }

@@ -106,7 +106,7 @@ impl Candidate {
                 version: Message::VERSION,
                 rpc: addresses.rpc,
                 http: addresses.http,
-                inspect: addresses.inspect,
+                inspect: None,
                 https: addresses.https,
                 protected: true,
             };

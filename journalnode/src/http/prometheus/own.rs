@@ -1,11 +1,11 @@
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use hadoop_process::prometheus::{Exposition, Labels};
 
 use crate::http::Site;
 use crate::http::journal_metrics::{JournalMetric, counters, gauges};
-use crate::http::site::InspectState;
 use crate::index::IndexStatus;
 use crate::journal::{Journal, JournalStatus, WriterRelation};
 use crate::metrics::{HistogramFigures, LatencyQuantiles, ProcessStatistics};
@@ -159,12 +159,9 @@ impl NativeMetrics {
             process.max_open_files as f64,
         );
         gauge("process_threads", "Number of threads.", process.threads as f64);
-        if site.inspect != InspectState::Off {
-            let listens = bit(site.inspect == InspectState::Yes);
-            let help = "1 if the inspection service is listening. If the value is 0, the log gives \
-                the reason; other functions are not affected.";
-            gauge("inspect_listening", help, listens);
-        }
+        let help = "1 if the inspection service is listening. If the value is 0, the log gives \
+            the reason; other functions are not affected.";
+        gauge("inspect_listening", help, bit(site.node.is_inspect_listening.load(Relaxed)));
         gauge("process_uptime_seconds", "Process uptime in seconds.", uptime.as_secs_f64());
         let name = ("journalnode_process_cpu_seconds", "_total");
         self.0.add(

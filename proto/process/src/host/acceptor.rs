@@ -1,8 +1,8 @@
 //! An accept loop with a connection limit. It is used for all ports except the Hadoop RPC ports,
 //! which follow Hadoop's rules for closing connections.
 
+use std::fmt::Debug;
 use std::io;
-use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -54,14 +54,14 @@ impl Acceptor {
 
     /// Serves each connection in its own task until `stop` completes. Returns the tasks that are
     /// still running.
-    pub async fn run<S, A, T>(
+    pub async fn run<S, P: Debug, A, T>(
         mut self,
         accept: impl Fn() -> A,
         serve: impl Fn(S, Slot) -> T,
         stop: impl Future<Output = ()>,
     ) -> JoinSet<()>
     where
-        A: Future<Output = io::Result<(S, SocketAddr)>>,
+        A: Future<Output = io::Result<(S, P)>>,
         T: Future<Output = ()> + Send + 'static,
     {
         let (mut stop, mut connections) = (pin!(stop), JoinSet::new());
@@ -76,9 +76,9 @@ impl Acceptor {
         }
     }
 
-    async fn admit<S, A>(&mut self, accept: &impl Fn() -> A) -> (S, Slot)
+    async fn admit<S, P: Debug, A>(&mut self, accept: &impl Fn() -> A) -> (S, Slot)
     where
-        A: Future<Output = io::Result<(S, SocketAddr)>>,
+        A: Future<Output = io::Result<(S, P)>>,
     {
         // Only this loop takes slots, so a free slot stays free.
         while self.overflow == Overflow::Wait
@@ -91,7 +91,9 @@ impl Acceptor {
                 Ok((stream, peer)) => match Arc::clone(&self.free).try_acquire_owned() {
                     Ok(_permit) => return (stream, Slot { _permit, wanted: self.wanted.clone() }),
                     Err(_) => {
-                        debug!("disconnected {peer} because the connection limit has been reached");
+                        debug!(
+                            "disconnected {peer:?} because the connection limit has been reached"
+                        );
                     }
                 },
                 Err(error) => self.failures.pause(&error).await,

@@ -13,7 +13,7 @@ pub mod ports;
 use crate::program::{LOOKUP_TIMEOUT, run_with_timeout};
 
 /// Returns the name of a user, or the UID if the user has no name.
-pub(crate) fn user_name(uid: u32) -> String {
+pub fn user_name(uid: u32) -> String {
     account(uid).map_or_else(|| uid.to_string(), |(name, _)| name)
 }
 

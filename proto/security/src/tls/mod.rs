@@ -10,8 +10,8 @@
 //! - Require new certificates. The whole cluster would have to change before a single JournalNode
 //!   could be replaced.
 //! - Link OpenSSL into the binary. OpenSSL's rules also differ from Java's, so a custom verifier
-//!   would still be needed. The inspection service would still use a different TLS library, and
-//!   every OpenSSL security advisory would require a new release of the daemons.
+//!   would still be needed, and every OpenSSL security advisory would require a new release of the
+//!   daemons.
 //! - Use `aws-lc-rs`. The library cannot sign with RSA keys shorter than 2048 bits, and it would be
 //!   an additional C library to build for glibc 2.17.
 

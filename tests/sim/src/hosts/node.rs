@@ -13,7 +13,6 @@ use hadoop_ipc::server::{Protocol, Server, ServerOptions};
 use hadoop_process::task;
 use hadoop_security::NoGroups;
 use journalnode::http::{Access, HttpOptions, HttpServer, Site};
-use journalnode::inspect::InspectState;
 use journalnode::journal::{Blocking, Journal, JournalOptions, JournalStatus};
 use journalnode::node::{EditsDirectories, JournalNode};
 use journalnode::rpc::{HttpAddress, InterQJournalProtocol, QJournalProtocol};
@@ -200,7 +199,6 @@ fn site(node: Arc<JournalNode>, rpc: &Server) -> Site {
         logging: Arc::default(),
         started: SystemTime::UNIX_EPOCH,
         bandwidth: None,
-        inspect: InspectState::Off,
         access: Access::default(),
     }
 }
