@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
 use serde_json::{Value, json};
+use test_support::fixtures::json_fixture;
 
 use super::support::hand_over::{lock, receive, send, start_successor};
 use super::support::{ConfigDir, Node, RawConnection, requests};
@@ -86,6 +87,7 @@ impl Played {
             },
             "out_of_step": false,
             "left_whole": false,
+            "writer": json_fixture("hand-over/journal.json")["Journal"]["writer"],
         })
     }
 

@@ -155,11 +155,11 @@ pub(super) enum Message {
         inspect: Option<SocketAddr>,
         /// The configured HTTPS address, if HTTPS is served.
         https: Option<SocketAddr>,
-        /// Always true. Without this key, version 0.1.6 sends a reply that this version lacks.
+        /// Always true. Version 0.2 requires the key.
         protected: bool,
     },
-    /// New to old: the new process is ready to receive the journals and connections. Version 0.1.6
-    /// hands over SASL-protected connections only if the message has this name.
+    /// New to old: the new process is ready to receive the journals and connections. Version 0.2
+    /// knows the message by this name.
     #[serde(rename = "ReadyForProtected")]
     Ready,
     /// New to old: the new process is exiting, for the given reason.
@@ -185,7 +185,6 @@ impl Message {
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct WireConnection {
     greeted: bool,
-    #[serde(default)]
     proved: Option<String>,
     caller: Option<WireCaller>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -224,8 +223,7 @@ pub(super) struct WireJournal {
     state: SavedState,
     out_of_step: bool,
     left_whole: bool,
-    /// Release 0.1.6 omits this field for a plain connection.
-    pub(super) writer: Option<WriterHandOver>,
+    pub(super) writer: WriterHandOver,
 }
 
 impl WireConnection {
@@ -279,7 +277,7 @@ impl WireJournal {
             state: SavedState::new(memory, segment.as_ref()),
             out_of_step: *out_of_step,
             left_whole: *left_whole,
-            writer: Some(writer),
+            writer,
         }
     }
 

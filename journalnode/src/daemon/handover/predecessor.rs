@@ -196,7 +196,7 @@ fn resume_journal(node: &JournalNode, journal: WireJournal, lock: OwnedFd) -> Re
     let passed = journal.passed(lock).map_err(|error| error.to_string())?;
     let id = passed.id.clone();
     node.resume(passed).map_err(|error| format!("journal {id}: {error}"))?;
-    if let Some((journal, writer)) = node.loaded_by_name(id.as_str()).zip(writer) {
+    if let Some(journal) = node.loaded_by_name(id.as_str()) {
         journal.import_writer(writer);
     }
     Ok(())
