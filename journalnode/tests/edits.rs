@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use journalnode::journal::{Blocking, Hints, JournalOptions, Progress};
-use journalnode_log::editlog::{Checkpoint, Position, encode_header, encode_op};
+use journalnode_log::editlog::{Position, encode_header, encode_op};
 use journalnode_log::engine::{Failure, Refusal};
 use journalnode_log::storage::disk::faulty::FaultyDisk;
 use journalnode_log::storage::disk::{Disk, OpenMode, RealDisk};
@@ -237,26 +237,10 @@ async fn a_standby_that_polls_once_a_minute_is_not_held_back() {
 }
 
 #[tokio::test]
-async fn without_a_cache_the_key_is_named_and_committed_edits_are_served_all_the_same() {
-    let mut given = Given::uncommitted(JournalOptions { cache_bytes: None, ..options() }).await;
+async fn without_a_cache_the_key_is_named() {
+    let given = Given::uncommitted(JournalOptions { cache_bytes: None, ..options() }).await;
     let refused = given.edits(1, 9).await.unwrap_err();
     assert!(refused.to_string().contains("dfs.ha.tail-edits.in-progress"), "{refused}");
-    let journal = Arc::clone(&given.writer.journal);
-    let committed = |since| {
-        let journal = Arc::clone(&journal);
-        async move {
-            let edits = journal.committed_edits(TxId(since), 20).await?;
-            Ok::<_, Failure>((edits.count, edits.edit_log.to_vec()))
-        }
-    };
-    assert_eq!(committed(3).await, Ok(log(3..=9)), "what is finished is committed");
-    assert_eq!(committed(10).await, Ok((0, Vec::new())));
-    given.writer.committed = Some(TxId(12));
-    given.writer.write(10, 13).await.unwrap();
-    assert_eq!(committed(3).await, Ok(log(3..=12)), "and what the writer reported");
-    assert_eq!(committed(13).await, Ok((0, Vec::new())));
-    given.writer.purge(5).await;
-    assert!(is_miss(committed(3).await));
 }
 
 /// On a real disk, each in its own thread: the writer rolls while the reader reads.
@@ -298,11 +282,10 @@ async fn a_concurrent_reader_sees_every_transaction_once() {
 
 const OP_BYTES: u64 = 21;
 
-/// Hints with at most one entry of each kind, and a record of the queries.
+/// Hints with at most one position, and a record of the queries.
 #[derive(Debug, Default)]
 struct Known {
     position: Option<Position>,
-    checkpoint: Option<Checkpoint>,
     asked: Mutex<Vec<String>>,
 }
 
@@ -310,11 +293,6 @@ impl Hints for Known {
     fn position(&self, journal: &JournalId, txid: TxId) -> Option<Position> {
         self.asked.lock().unwrap().push(format!("position {journal} {txid}"));
         self.position
-    }
-
-    fn checkpoint(&self, journal: &JournalId, first: TxId) -> Option<Checkpoint> {
-        self.asked.lock().unwrap().push(format!("checkpoint {journal} {first}"));
-        self.checkpoint
     }
 }
 
@@ -359,30 +337,29 @@ async fn a_read_starts_at_the_hint_or_where_the_previous_response_ended() {
     assert_eq!(journal.edits_from(TxId(3), 9).await.unwrap().count, 7);
 }
 
-fn progress(highest_written: i64, committed: impl Into<Option<i64>>) -> Progress {
-    let committed = committed.into().map(TxId);
-    Progress { highest_written: TxId(highest_written), committed }
+fn progress(highest_written: i64) -> Progress {
+    Progress { highest_written: TxId(highest_written) }
 }
 
 #[tokio::test]
-async fn a_listener_is_notified_of_durable_and_committed_transactions() {
+async fn a_listener_is_notified_of_durable_transactions() {
     let base = tempfile::tempdir().unwrap();
     let disk = faulty();
     let node = node(base.path(), Arc::new(disk.clone()));
     let mut writer = Writer::of(&node, "j").await;
     writer.segment(1, 3).await;
     let mut listener = writer.journal.progress();
-    assert_eq!(*listener.borrow_and_update(), progress(3, 3), "also of what was before");
+    assert_eq!(*listener.borrow_and_update(), progress(3), "also of what was before");
 
     writer.start(4).await.unwrap();
     writer.write(4, 4).await.unwrap();
     assert!(listener.has_changed().unwrap());
-    assert_eq!(*listener.borrow_and_update(), progress(4, 3));
+    assert_eq!(*listener.borrow_and_update(), progress(4));
     writer.committed = Some(TxId(4));
     writer.write(4, 5).await.unwrap();
-    assert_eq!(*listener.borrow_and_update(), progress(5, 4));
+    assert_eq!(*listener.borrow_and_update(), progress(5));
     writer.finalize(4, 5).await;
-    assert_eq!(*listener.borrow_and_update(), progress(5, 5));
+    assert_eq!(*listener.borrow_and_update(), progress(5));
 
     // A failed write is not reported.
     writer.start(6).await.unwrap();
@@ -390,7 +367,7 @@ async fn a_listener_is_notified_of_durable_and_committed_transactions() {
     listener.mark_unchanged();
     disk.fail_at(disk.operations() + 2);
     writer.write(6, 7).await.unwrap_err();
-    assert_eq!(*listener.borrow_and_update(), progress(6, 5));
+    assert_eq!(*listener.borrow_and_update(), progress(6));
 }
 
 #[tokio::test]
@@ -399,13 +376,13 @@ async fn a_second_listener_starts_with_the_current_state() {
     let disk = faulty();
     let node = node(base.path(), Arc::new(disk));
     let mut writer = Writer::of(&node, "j").await;
-    assert_eq!(*writer.journal.progress().borrow(), progress(0, None));
+    assert_eq!(*writer.journal.progress().borrow(), progress(0));
     // No listener is subscribed here.
     writer.segment(1, 3).await;
     let first = writer.journal.progress();
     writer.segment(4, 6).await;
     for listener in [first, writer.journal.progress()] {
-        assert_eq!(*listener.borrow(), progress(6, 6));
+        assert_eq!(*listener.borrow(), progress(6));
     }
 }
 
@@ -421,5 +398,5 @@ async fn a_waiting_listener_is_woken() {
     });
     tokio::task::yield_now().await;
     writer.segment(1, 3).await;
-    assert_eq!(waits.await.unwrap().unwrap(), progress(3, 3));
+    assert_eq!(waits.await.unwrap().unwrap(), progress(3));
 }

@@ -4,7 +4,7 @@ use prost::Message;
 use super::entries::{Entries, from_millis, to_millis};
 use super::key::{Keys, last_number};
 use super::store::{Batch, StoreError};
-use crate::journal::history_event::{HistoryEvent, HistoryKind, HistoryQuery};
+use crate::journal::history_event::{HistoryEvent, HistoryKind};
 
 /// The number of events kept per journal. At three events per roll and one roll every two minutes,
 /// this covers a month and a half.
@@ -37,19 +37,16 @@ impl Entries {
         self.0.write(batch)
     }
 
-    /// Returns part of a journal's history, newest last.
+    /// Returns the newest events of a journal, newest last.
     pub(super) fn events(
         &self,
         journal: &JournalId,
-        query: HistoryQuery,
+        limit: usize,
     ) -> Result<Vec<HistoryEvent>, StoreError> {
         let keys = Keys::new(journal);
-        let from = match query.after {
-            Some(after) => after.saturating_add(1),
-            None => self.next_seq(&keys)?.saturating_sub(query.limit as u64),
-        };
+        let from = self.next_seq(&keys)?.saturating_sub(limit as u64);
         let read = |key: &[u8], stored: StoredEvent| stored.event(last_number(key)?, journal);
-        self.messages((keys.event(from), keys.events().1), query.limit, read)
+        self.messages((keys.event(from), keys.events().1), limit, read)
     }
 
     /// Returns the next sequence number. The first event is number 1.
@@ -177,22 +174,20 @@ mod tests {
         epochs.into_iter().map(event).collect()
     }
 
-    fn seqs(entries: &Entries, after: Option<u64>, limit: usize) -> Vec<u64> {
-        let events = entries.events(&journal(), HistoryQuery { after, limit }).unwrap();
+    fn seqs(entries: &Entries, limit: usize) -> Vec<u64> {
+        let events = entries.events(&journal(), limit).unwrap();
         events.iter().map(|event| event.seq).collect()
     }
 
     #[test]
-    fn events_are_numbered_and_read_from_either_end() {
+    fn events_are_numbered_and_the_newest_are_read() {
         let entries = entries();
-        assert_eq!(seqs(&entries, None, 5), [] as [u64; 0]);
+        assert_eq!(seqs(&entries, 5), [] as [u64; 0]);
         entries.append_events(&journal(), &promises(1..=2)).unwrap();
         entries.append_events(&journal(), &promises(3..=4)).unwrap();
-        assert_eq!(seqs(&entries, None, 3), [2, 3, 4]);
-        assert_eq!(seqs(&entries, Some(0), 2), [1, 2]);
-        assert_eq!(seqs(&entries, Some(2), 9), [3, 4]);
-        assert_eq!(seqs(&entries, Some(u64::MAX), 9), [] as [u64; 0]);
-        let last = entries.events(&journal(), HistoryQuery { after: Some(3), limit: 1 }).unwrap();
+        assert_eq!(seqs(&entries, 3), [2, 3, 4]);
+        assert_eq!(seqs(&entries, 9), [1, 2, 3, 4]);
+        let last = entries.events(&journal(), 1).unwrap();
         assert_eq!(last[0].what, HistoryKind::Promised { epoch: Epoch(4) });
     }
 
@@ -201,11 +196,11 @@ mod tests {
         let entries = entries();
         let all = MAX_EVENTS + SLACK;
         entries.append_events(&journal(), &promises(1..=all as i64)).unwrap();
-        assert_eq!(seqs(&entries, Some(0), 1), [1]);
+        assert_eq!(seqs(&entries, usize::MAX)[0], 1);
         entries.append_events(&journal(), &promises([1])).unwrap();
-        assert_eq!(seqs(&entries, Some(0), 1), [all + 2 - MAX_EVENTS]);
-        assert_eq!(seqs(&entries, None, 1), [all + 1]);
-        assert_eq!(seqs(&entries, Some(0), usize::MAX).len() as u64, MAX_EVENTS);
+        assert_eq!(seqs(&entries, usize::MAX)[0], all + 2 - MAX_EVENTS);
+        assert_eq!(seqs(&entries, 1), [all + 1]);
+        assert_eq!(seqs(&entries, usize::MAX).len() as u64, MAX_EVENTS);
     }
 
     #[test]

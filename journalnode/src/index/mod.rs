@@ -45,7 +45,7 @@ use tokio::time::timeout;
 
 use crate::journal::Hints;
 
-pub use crate::journal::history_event::{HistoryEvent, HistoryKind, HistoryQuery};
+pub use crate::journal::history_event::{HistoryEvent, HistoryKind};
 pub use follower::{Follower, Journals};
 pub use journalnode_log::editlog::{Checkpoint, Position};
 
@@ -87,7 +87,6 @@ impl Index {
         let (entries, counters) = (self.0.entries(), &self.0.counters);
         IndexStatus {
             state: self.0.state(),
-            directory: self.0.options.directory.clone(),
             size_bytes: entries.as_ref().map_or(0, |entries| entries.0.size_bytes()),
             entries: entries.as_ref().map_or(0, |entries| entries.0.keys()),
             segments: counters.segments.load(Relaxed),
@@ -106,9 +105,10 @@ impl Index {
     }
 
     /// Returns how far the in-progress segment that starts at `first` has been read and validated.
-    /// The lookup is served from memory.
+    /// Blocks the thread while it reads the index.
+    #[cfg(feature = "testing")]
     pub fn checkpoint(&self, journal: &JournalId, first: TxId) -> Option<Checkpoint> {
-        self.0.counters.count_lookup(self.0.checkpoint(journal, first))
+        self.with_entries(|entries| entries.checkpoints(journal)).ok()?.remove(&first)
     }
 
     /// Queues an event for a journal's history. Never blocks: if the queue is full, the event is
@@ -119,14 +119,14 @@ impl Index {
         }
     }
 
-    /// Returns part of a journal's history, newest last. Blocks the thread while it reads the
+    /// Returns the newest events of a journal, newest last. Blocks the thread while it reads the
     /// index.
     pub fn history(
         &self,
         journal: &JournalId,
-        query: HistoryQuery,
+        limit: usize,
     ) -> Result<Vec<HistoryEvent>, IndexError> {
-        self.with_entries(|entries| entries.events(journal, query))
+        self.with_entries(|entries| entries.events(journal, limit))
     }
 
     /// Returns the scrub record of a finalized segment. Blocks the thread while it reads the index.
@@ -172,10 +172,6 @@ impl Hints for Index {
         Self::position(self, journal, txid)
     }
 
-    fn checkpoint(&self, journal: &JournalId, first: TxId) -> Option<Checkpoint> {
-        Self::checkpoint(self, journal, first)
-    }
-
     fn record(&self, event: HistoryEvent) {
         Self::record(self, event);
     }
@@ -207,17 +203,15 @@ pub struct IndexOptions {
 pub struct IndexStatus {
     /// Whether the index is available.
     pub state: IndexState,
-    /// The index directory; `None` if the index is disabled.
-    pub directory: Option<PathBuf>,
     /// The approximate size, in bytes.
     pub size_bytes: u64,
     /// The approximate number of keys.
     pub entries: u64,
     /// The number of finalized segments in the index.
     pub segments: u64,
-    /// Position and checkpoint lookups that found an entry.
+    /// Position lookups that found an entry.
     pub hits: u64,
-    /// Position and checkpoint lookups that found no entry.
+    /// Position lookups that found no entry.
     pub misses: u64,
     /// The number of rebuilds from scratch since the process started.
     pub rebuilds: u64,

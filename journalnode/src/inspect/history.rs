@@ -8,7 +8,7 @@ use tokio::task::spawn_blocking;
 use tonic::Status;
 
 use super::InspectContext;
-use crate::index::{HistoryEvent, HistoryKind, HistoryQuery};
+use crate::index::{HistoryEvent, HistoryKind};
 
 /// The maximum number of events in one response.
 const MAX_EVENTS: usize = 1000;
@@ -26,10 +26,9 @@ pub(super) async fn read(
         0 => MAX_EVENTS,
         limit => limit.min(MAX_EVENTS),
     };
-    let query = HistoryQuery { after: None, limit };
     let index = inspected.node.index().clone();
     index.opened(INDEX_OPEN_TIMEOUT).await;
-    let read = spawn_blocking(move || index.history(&journal, query)).await;
+    let read = spawn_blocking(move || index.history(&journal, limit)).await;
     let events = read.map_err(|panic| Status::internal(panic.to_string()))?;
     let events = events
         .map_err(|error| Status::failed_precondition(without_error_codes(&error.to_string())))?;

@@ -3,7 +3,7 @@ use std::fmt::Debug;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use journalnode_log::editlog::{Checkpoint, Defect, Position};
+use journalnode_log::editlog::{Defect, Position};
 use journalnode_log::engine::cache::CachedEdits;
 use journalnode_log::engine::{
     self, Answer, CommitVerdict, EditsQuery, EditsSource, Failure, LastBatch, Refusal, ScanTarget,
@@ -32,17 +32,6 @@ impl Journal {
             .await;
         self.count_edits(&answer);
         answer.map(|(edits, _)| edits)
-    }
-
-    /// Like [`edits_from`](Self::edits_from), but returns only transactions that are known to be
-    /// committed. The reader may lag by any amount, and no cache is required.
-    pub async fn committed_edits(
-        &self,
-        since: TxId,
-        max_txns: u32,
-    ) -> Result<CachedEdits, Failure> {
-        let decide = |state: &_, facts: &_| engine::committed_edits(state, facts, since, max_txns);
-        self.read(decide).await.map(|(edits, _)| edits)
     }
 
     fn count_edits(&self, answer: &Result<(CachedEdits, EditsSource), Failure>) {
@@ -186,10 +175,6 @@ pub type HintsCell = OnceLock<Arc<dyn Hints>>;
 pub trait Hints: Debug + Send + Sync {
     /// Returns the latest known position at or before `txid` from which the segment can be read.
     fn position(&self, journal: &JournalId, txid: TxId) -> Option<Position>;
-
-    /// Returns the point up to which the in-progress segment that starts with `first` has been
-    /// verified.
-    fn checkpoint(&self, journal: &JournalId, first: TxId) -> Option<Checkpoint>;
 
     /// Adds an event to the history of a journal. Never blocks.
     fn record(&self, _event: HistoryEvent) {}

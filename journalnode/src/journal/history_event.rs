@@ -139,13 +139,3 @@ pub enum HistoryKind {
         segments: u64,
     },
 }
-
-/// Selects which events of a journal's history to return.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct HistoryQuery {
-    /// Selects the events after this sequence number, oldest first. `None` selects the newest
-    /// events.
-    pub after: Option<u64>,
-    /// The maximum number of events.
-    pub limit: usize,
-}

@@ -128,24 +128,22 @@ impl JournalStatus {
     }
 }
 
-/// The last written and last committed transactions of a journal.
+/// The last written transaction of a journal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Progress {
     /// The last transaction that readers may see. 0 in an empty journal.
     pub highest_written: TxId,
-    /// The last readable transaction that is known to be committed, if any.
-    pub committed: Option<TxId>,
 }
 
 impl Progress {
     fn from_state(state: &State) -> Self {
-        Self { highest_written: state.highest_written, committed: state.committed_and_served() }
+        Self { highest_written: state.highest_written }
     }
 }
 
 impl Default for Progress {
     fn default() -> Self {
-        Self { highest_written: TxId(0), committed: None }
+        Self { highest_written: TxId(0) }
     }
 }
 

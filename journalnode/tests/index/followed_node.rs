@@ -2,7 +2,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use journalnode::index::{Follower, HistoryQuery, Index, IndexOptions, IndexState};
+use journalnode::index::{Follower, Index, IndexOptions, IndexState};
 use journalnode::journal::Journal;
 use journalnode::node::JournalNode;
 use journalnode::scrub::{ScrubOptions, Scrubber};
@@ -109,8 +109,7 @@ impl FollowedNode {
     }
 
     pub fn history(&self) -> Vec<String> {
-        let query = HistoryQuery { after: Some(0), limit: 1000 };
-        let events = self.index().history(&id(), query).unwrap_or_default();
+        let events = self.index().history(&id(), 1000).unwrap_or_default();
         events.into_iter().map(|event| event.what.to_string()).collect()
     }
 

@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::{Duration, SystemTime};
 
-use journalnode::index::{HistoryKind, HistoryQuery};
+use journalnode::index::HistoryKind;
 use journalnode_log::engine;
 use journalnode_log::types::{Epoch, TxId};
 
@@ -51,8 +51,7 @@ async fn a_failover_can_be_read_from_the_history() {
     let all = || node.history().len() >= FAILOVER.len();
     until("the history has it all", all).await;
     assert_eq!(node.history(), FAILOVER);
-    let query = HistoryQuery { after: None, limit: 6 };
-    let events = node.index().history(&id(), query).unwrap();
+    let events = node.index().history(&id(), 6).unwrap();
     assert_eq!(events[0].what, HistoryKind::Promised { epoch: Epoch(2) });
     assert_eq!(events[0].peer.as_deref(), Some("192.0.2.7:4711"));
     assert!(events[0].at >= begun - Duration::from_secs(1), "{:?}", events[0].at);
@@ -93,8 +92,7 @@ async fn after_a_rebuild_the_history_starts_with_the_facts_in_the_files() {
         ["segment 1-3 finalized", "segment 4-6 finalized", "index built from 2 segments"];
     until("it is recorded", || node.history().len() >= expected.len()).await;
     assert_eq!(node.history(), expected);
-    let query = HistoryQuery { after: Some(1), limit: 1 };
-    let event = node.index().history(&id(), query).unwrap().remove(0);
+    let event = node.index().history(&id(), 2).unwrap().remove(0);
     assert_eq!(event.what, HistoryKind::SegmentFinalized { first: TxId(4), last: TxId(6) });
     let modified = fs::metadata(place.segment(finished(4, 6))).unwrap().modified().unwrap();
     assert!(modified.duration_since(event.at).unwrap() < Duration::from_millis(1));

@@ -27,9 +27,7 @@ mod tests;
 
 pub use crate::editlog::Tail;
 pub use decision::{Answer, Decision, Facts, Fetch, Query, ScanTarget};
-pub use edits::{
-    CommitVerdict, EditsQuery, EditsSource, LastBatch, TailPeriod, committed_edits, journaled_edits,
-};
+pub use edits::{CommitVerdict, EditsQuery, EditsSource, LastBatch, TailPeriod, journaled_edits};
 pub use effect::{Contents, Effect, Failure, Fault, Outcome, SegmentDamage, SegmentFault};
 pub use messages::{
     AcceptRecovery, CanRollBack, FinalizeLogSegment, Format, Journal, NewEpoch, PrepareRecovery,

@@ -15,7 +15,6 @@ use super::{Decision, Facts, Fault, Refusal, State};
 use crate::types::TxId;
 
 pub use super::decision::EditsQuery;
-pub use from_disk::committed_edits;
 pub use last_batch::{CommitVerdict, LastBatch};
 
 /// `Journal.getJournaledEdits`. The cache holds only durable edits. Edits that are not

@@ -1,21 +1,24 @@
 //! Information that was collected before the log changed must not be trusted.
 
+use std::time::Duration;
+
 use crate::engine::cache::CachedEdits;
 use crate::engine::fixture::{Given, decided, file, records};
-use crate::engine::{Answer, Decision, Facts, committed_edits};
+use crate::engine::{Answer, Decision, Facts, TailPeriod, journaled_edits};
 use crate::types::TxId;
 
 #[test]
 fn edits_that_were_read_before_a_new_epoch_are_not_served() {
-    let before = Given::written_by(1).open(1, 3).committed(3).state();
+    let before = Given::written_by(1).open(1, 4).cached(4, 4).committed(4).state();
+    let pace = TailPeriod(Duration::ZERO);
     let mut facts = Facts::default();
-    let Decision::Ask(query) = committed_edits(&before, &facts, TxId(1), 3) else {
+    let Decision::Ask(query) = journaled_edits(&before, &facts, TxId(1), 3, pace, None) else {
         panic!("the edits are not read from the disk");
     };
     facts.learn(query, Ok(Answer::Edits(CachedEdits { count: 3, edit_log: records(1..=3, 1) })));
-    let rewritten = Given::written_by(2).open(1, 3).committed(3).state();
-    decided(&rewritten, committed_edits(&rewritten, &facts, TxId(1), 3))
-        .fails("JournaledEditsCache$CacheMissException", "read from another");
+    let rewritten = Given::written_by(2).open(1, 4).cached(4, 4).committed(4).state();
+    decided(&rewritten, journaled_edits(&rewritten, &facts, TxId(1), 3, pace, None))
+        .fails("JournaledEditsCache$CacheMissException", "Cache started at");
 }
 
 #[test]
