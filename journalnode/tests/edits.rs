@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use journalnode::journal::{Blocking, Hints, JournalOptions, Progress};
-use journalnode_log::editlog::{Checkpoint, Position, encode_header, encode_op};
+use journalnode_log::editlog::{Position, encode_header, encode_op};
 use journalnode_log::engine::{Failure, Refusal};
 use journalnode_log::storage::disk::faulty::FaultyDisk;
 use journalnode_log::storage::disk::{Disk, OpenMode, RealDisk};
@@ -298,11 +298,10 @@ async fn a_concurrent_reader_sees_every_transaction_once() {
 
 const OP_BYTES: u64 = 21;
 
-/// Hints with at most one entry of each kind, and a record of the queries.
+/// Hints with at most one position, and a record of the queries.
 #[derive(Debug, Default)]
 struct Known {
     position: Option<Position>,
-    checkpoint: Option<Checkpoint>,
     asked: Mutex<Vec<String>>,
 }
 
@@ -310,11 +309,6 @@ impl Hints for Known {
     fn position(&self, journal: &JournalId, txid: TxId) -> Option<Position> {
         self.asked.lock().unwrap().push(format!("position {journal} {txid}"));
         self.position
-    }
-
-    fn checkpoint(&self, journal: &JournalId, first: TxId) -> Option<Checkpoint> {
-        self.asked.lock().unwrap().push(format!("checkpoint {journal} {first}"));
-        self.checkpoint
     }
 }
 

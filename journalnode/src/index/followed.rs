@@ -66,7 +66,6 @@ impl IndexedJournal {
             entries.append_events(id, &seeds)?;
         }
         let checkpoints = entries.checkpoints(id)?;
-        context.shared.set_checkpoints(id, checkpoints.clone());
         Ok(Self {
             summary: None,
             indexed: entries.finished(id)?,
@@ -148,7 +147,6 @@ impl IndexedJournal {
             let is_finished = finished.range(SegmentFile::in_progress(first)..).next();
             context.entries.forget_unfinished(id, first, is_finished.is_some_and(begins))?;
             self.checkpoints.remove(&first);
-            context.shared.forget_checkpoint(id, first);
         }
         let now = Instant::now();
         self.later.retain(|file, until| finished.contains(file) && *until > now);
@@ -175,14 +173,12 @@ impl IndexedJournal {
                 info!(journal = %id, segment = first.0, "the in-progress segment was replaced; \
                     reading it from the beginning");
                 self.checkpoints.remove(&first);
-                context.shared.forget_checkpoint(id, first);
                 entries.forget_unfinished(id, first, false)?;
             }
         }
         walk.read(through, |positions, at| {
             entries.write_positions(id, positions, Some((first, at)))?;
             self.checkpoints.insert(first, at);
-            context.shared.set_checkpoint(id, first, at);
             Ok(())
         })
     }

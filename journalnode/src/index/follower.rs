@@ -106,7 +106,6 @@ impl Follower {
     fn give_up(&self, why: &str) {
         error!("the index failed: {why}; continuing without the index");
         self.index.0.replace_entries(None);
-        self.index.0.forget_checkpoints();
         self.index.0.set_state(IndexState::Off(why.to_owned()));
     }
 }

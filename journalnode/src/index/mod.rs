@@ -106,9 +106,9 @@ impl Index {
     }
 
     /// Returns how far the in-progress segment that starts at `first` has been read and validated.
-    /// The lookup is served from memory.
+    /// Blocks the thread while it reads the index.
     pub fn checkpoint(&self, journal: &JournalId, first: TxId) -> Option<Checkpoint> {
-        self.0.counters.count_lookup(self.0.checkpoint(journal, first))
+        self.with_entries(|entries| entries.checkpoints(journal)).ok()?.remove(&first)
     }
 
     /// Queues an event for a journal's history. Never blocks: if the queue is full, the event is
@@ -172,10 +172,6 @@ impl Hints for Index {
         Self::position(self, journal, txid)
     }
 
-    fn checkpoint(&self, journal: &JournalId, first: TxId) -> Option<Checkpoint> {
-        Self::checkpoint(self, journal, first)
-    }
-
     fn record(&self, event: HistoryEvent) {
         Self::record(self, event);
     }
@@ -215,9 +211,9 @@ pub struct IndexStatus {
     pub entries: u64,
     /// The number of finalized segments in the index.
     pub segments: u64,
-    /// Position and checkpoint lookups that found an entry.
+    /// Position lookups that found an entry.
     pub hits: u64,
-    /// Position and checkpoint lookups that found no entry.
+    /// Position lookups that found no entry.
     pub misses: u64,
     /// The number of rebuilds from scratch since the process started.
     pub rebuilds: u64,

@@ -1,10 +1,7 @@
-use std::collections::BTreeMap;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use journalnode_log::editlog::Checkpoint;
-use journalnode_log::types::{JournalId, TxId};
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use tokio::sync::{Notify, watch};
 
@@ -25,9 +22,6 @@ pub(super) struct Shared {
     state: watch::Sender<IndexState>,
     rebuild_left: Mutex<Option<Duration>>,
     entries: RwLock<Option<Entries>>,
-    /// An in-memory copy of the checkpoints, so that callers can look them up
-    /// without disk I/O.
-    checkpoints: RwLock<BTreeMap<JournalId, BTreeMap<TxId, Checkpoint>>>,
     waiting: Mutex<Vec<HistoryEvent>>,
 }
 
@@ -45,7 +39,6 @@ impl Shared {
             state: watch::Sender::new(state),
             rebuild_left: Mutex::default(),
             entries: RwLock::default(),
-            checkpoints: RwLock::default(),
             waiting: Mutex::default(),
         }
     }
@@ -89,32 +82,6 @@ impl Shared {
     pub(super) fn replace_entries(&self, entries: Option<Entries>) -> Option<Entries> {
         let mut now = self.entries.write();
         std::mem::replace(&mut now, entries)
-    }
-
-    pub(super) fn checkpoint(&self, journal: &JournalId, first: TxId) -> Option<Checkpoint> {
-        let all = self.checkpoints.read();
-        all.get(journal)?.get(&first).copied()
-    }
-
-    pub(super) fn set_checkpoints(&self, journal: &JournalId, now: BTreeMap<TxId, Checkpoint>) {
-        let mut all = self.checkpoints.write();
-        all.insert(journal.clone(), now);
-    }
-
-    pub(super) fn set_checkpoint(&self, journal: &JournalId, first: TxId, now: Checkpoint) {
-        let mut all = self.checkpoints.write();
-        all.entry(journal.clone()).or_default().insert(first, now);
-    }
-
-    pub(super) fn forget_checkpoint(&self, journal: &JournalId, first: TxId) {
-        let mut all = self.checkpoints.write();
-        if let Some(of_journal) = all.get_mut(journal) {
-            of_journal.remove(&first);
-        }
-    }
-
-    pub(super) fn forget_checkpoints(&self) {
-        self.checkpoints.write().clear();
     }
 
     /// Queues an event, or counts it as dropped if the queue is full.

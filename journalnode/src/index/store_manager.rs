@@ -1,4 +1,3 @@
-use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder};
 use std::io::ErrorKind;
 use std::os::unix::fs::DirBuilderExt;
@@ -7,8 +6,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
-use journalnode_log::editlog::Checkpoint;
-use journalnode_log::types::{JournalId, TxId};
 use tracing::{info, warn};
 
 use super::IndexState;
@@ -34,8 +31,6 @@ const STORE: &str = "rocksdb";
 
 /// The name to which an unusable store is moved. Only one such store is kept.
 const ASIDE: &str = "rocksdb.bad";
-
-type Checkpoints = Vec<(JournalId, BTreeMap<TxId, Checkpoint>)>;
 
 /// Opens the store, detects when it is corrupted or deleted, and creates a new store. Blocking.
 #[derive(Debug)]
@@ -84,7 +79,6 @@ impl StoreManager {
 
     /// Closes the store once it is no longer in use.
     pub(super) fn close(&self) {
-        self.shared.forget_checkpoints();
         self.shared.counters.segments.store(0, Relaxed);
         self.shared.generation.fetch_add(1, Relaxed);
         let Some(entries) = self.shared.replace_entries(None) else { return };
@@ -106,11 +100,8 @@ impl StoreManager {
 
     fn open(&mut self) {
         match self.try_open() {
-            Ok((entries, checkpoints)) => {
+            Ok(entries) => {
                 self.logged = None;
-                for (journal, checkpoints) in checkpoints {
-                    self.shared.set_checkpoints(&journal, checkpoints);
-                }
                 self.shared.replace_entries(Some(entries));
                 self.shared.set_state(IndexState::Ready);
             }
@@ -119,7 +110,7 @@ impl StoreManager {
         }
     }
 
-    fn try_open(&self) -> Result<(Entries, Checkpoints), StoreError> {
+    fn try_open(&self) -> Result<Entries, StoreError> {
         make_private(&self.store)?;
         let entries = Entries::new(store::open(&self.store)?);
         match entries.schema()? {
@@ -135,10 +126,11 @@ impl StoreManager {
                 ));
             }
         }
-        let journals = entries.journals()?.into_iter();
-        let checkpoints = journals.map(|id| Ok((id.clone(), entries.checkpoints(&id)?)));
-        let checkpoints = checkpoints.collect::<Result<_, StoreError>>()?;
-        Ok((entries, checkpoints))
+        // These reads reveal a damaged store before the index is reported as ready.
+        for journal in entries.journals()? {
+            entries.checkpoints(&journal)?;
+        }
+        Ok(entries)
     }
 
     /// Moves the unusable store aside. The next check creates a new store.

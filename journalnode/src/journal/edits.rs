@@ -3,7 +3,7 @@ use std::fmt::Debug;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use journalnode_log::editlog::{Checkpoint, Defect, Position};
+use journalnode_log::editlog::{Defect, Position};
 use journalnode_log::engine::cache::CachedEdits;
 use journalnode_log::engine::{
     self, Answer, CommitVerdict, EditsQuery, EditsSource, Failure, LastBatch, Refusal, ScanTarget,
@@ -186,10 +186,6 @@ pub type HintsCell = OnceLock<Arc<dyn Hints>>;
 pub trait Hints: Debug + Send + Sync {
     /// Returns the latest known position at or before `txid` from which the segment can be read.
     fn position(&self, journal: &JournalId, txid: TxId) -> Option<Position>;
-
-    /// Returns the point up to which the in-progress segment that starts with `first` has been
-    /// verified.
-    fn checkpoint(&self, journal: &JournalId, first: TxId) -> Option<Checkpoint>;
 
     /// Adds an event to the history of a journal. Never blocks.
     fn record(&self, _event: HistoryEvent) {}

@@ -497,8 +497,6 @@ impl Journal {
         }
     }
 
-    /// Locks the state for reading. Poisoning is ignored, because a panic under the lock has
-    /// already taken the journal out of service.
     fn state(&self) -> RwLockReadGuard<'_, State> {
         self.state.read()
     }

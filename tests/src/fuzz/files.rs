@@ -2,9 +2,7 @@ use std::time::UNIX_EPOCH;
 
 use failover::types::ActiveNode;
 use failover::zookeeper::ledger::History;
-use journalnode_log::editlog::{
-    Checkpoint, HEADER_BYTES, Record, Records, Scan, ScanError, scan, scan_from, verify,
-};
+use journalnode_log::editlog::{HEADER_BYTES, Record, Records, Scan, ScanError, scan, verify};
 use journalnode_log::storage::content::{
     decode_paxos_record, decode_version, encode_paxos_record, encode_version,
 };
@@ -29,7 +27,6 @@ fn check_found(file: &[u8], found: Scan) {
     check_listed(file, &records);
     check_highest(&records, found);
     check_limits(file, found);
-    check_resumed(file, &records, found);
     check_verified(file, &records, found);
 }
 
@@ -77,26 +74,6 @@ fn check_limits(file: &[u8], found: Scan) {
         let limited = scan(file, Some(limit)).unwrap_or_else(|error| panic!("{error:?}"));
         assert!(limited.last <= found.last && limited.transactions <= found.transactions);
         assert!(limited.last >= Some(limit), "{limited:?} below {limit}");
-    }
-}
-
-/// Checks that a scan resumed at any operation before the first corruption agrees with the valid
-/// part of the whole file.
-fn check_resumed(file: &[u8], records: &[Record], found: Scan) {
-    let Some(header) = found.header else { return };
-    let mut highest = None;
-    for record in records {
-        let Record::Op { offset: last_op_offset, len_bytes, txid, .. } = *record else { return };
-        if TxId::from_java(txid).is_none() {
-            return;
-        }
-        let last = TxId(txid);
-        if highest < Some(last) {
-            highest = Some(last);
-            let offset = last_op_offset + len_bytes;
-            let checkpoint = Checkpoint { offset, last, last_op_offset, header };
-            assert_eq!(scan_from(file, checkpoint), Ok(found.whole_tail()), "from {checkpoint:?}");
-        }
     }
 }
 

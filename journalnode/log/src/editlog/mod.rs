@@ -30,6 +30,6 @@ pub use frame::ReadAt;
 pub use op_decoder::{BadOp, OpDecoder, agreed_prefix, checksum};
 pub use opcodes::opcode_name;
 pub use records::{Damage, HeaderFault, Record, Records};
-pub use scan::{Checkpoint, Scan, ScanError, Tail, scan, scan_from};
+pub use scan::{Checkpoint, Scan, ScanError, Tail, scan};
 pub use survey::{Defect, Survey, survey};
 pub use verify::{Extent, SegmentError, verify};

@@ -10,9 +10,9 @@ use super::small_files::sync_parent;
 use super::upgrade::remove_if_there;
 use super::{layout, paxos_file, small_files, version_file};
 use crate::editlog;
-use crate::editlog::{Checkpoint, EditsError, EditsReader, Position, ReadAt, Scan, Survey};
+use crate::editlog::{EditsError, EditsReader, Position, ReadAt, Scan, Survey};
 use crate::engine::cache::CachedEdits;
-use crate::engine::{EditsQuery, ScanTarget, Tail};
+use crate::engine::{EditsQuery, ScanTarget};
 use crate::types::{Epoch, PaxosRecord, SegmentFile, StorageInfo, TxId};
 
 /// Read access to a journal's directory. This type also writes the files that are not part of the
@@ -133,18 +133,6 @@ impl JournalFiles {
         let path = self.target_path(ScanTarget::Segment(segment))?;
         let file = self.disk.open(&path, OpenMode::Read)?;
         editlog::survey(file.as_ref(), segment.first, committed)
-            .map_err(|error| StorageError::scan(&path, error))
-    }
-
-    /// Finds the end of an edits file without rereading the part before the checkpoint.
-    pub fn scan_from(
-        &self,
-        target: ScanTarget,
-        checkpoint: Checkpoint,
-    ) -> Result<Tail, StorageError> {
-        let path = self.target_path(target)?;
-        let file = self.disk.open(&path, OpenMode::Read)?;
-        editlog::scan_from(file.as_ref(), checkpoint)
             .map_err(|error| StorageError::scan(&path, error))
     }
 
