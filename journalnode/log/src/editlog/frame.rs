@@ -1,12 +1,17 @@
 use std::borrow::Cow;
 use std::convert::Infallible;
+use std::ops::Range;
 
-use super::format;
+use super::checksums::{BLOCK_BYTES, Checked, RunningChecksums, extend};
 use super::format::{
     CHECKSUM_BYTES, MAX_OP_BYTES, OP_INVALID, OpPrefix, PREFIX_BYTES, UNCOUNTED_BYTES,
 };
 
 static PADDING: [u8; 16 * 1024] = [OP_INVALID; 16 * 1024];
+
+/// The length up to which a search hashes each candidate by itself. For a longer candidate, the
+/// extra read that the [`RunningChecksums`] need is cheaper.
+const SEARCH_HASH_LIMIT_BYTES: usize = 4096;
 
 /// The content at an offset of an edits file (`LengthPrefixedReader.decodeOpFrame`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,28 +34,68 @@ pub(super) enum Frame {
     },
 }
 
-/// Reads the frame at `offset`, keeping at most one window of data in memory.
+/// Reads the frame at `offset`, keeping at most one window of data in memory. After damage, the
+/// caller must stop or continue at `stopped_at`, because the bytes before it have been hashed.
 pub(super) fn read_frame<S: ReadAt + ?Sized>(
     window: &mut Window<'_, S>,
     offset: u64,
 ) -> Result<Frame, S::Error> {
-    let frame = probe_frame(window, offset)?;
+    read_frame_of_any_size(window, offset, MAX_OP_BYTES)
+}
+
+/// Like [`read_frame`], for a caller that may continue at any later offset after damage.
+pub(super) fn read_suspect_frame<S: ReadAt + ?Sized>(
+    window: &mut Window<'_, S>,
+    offset: u64,
+) -> Result<Frame, S::Error> {
+    read_frame_of_any_size(window, offset, SEARCH_HASH_LIMIT_BYTES)
+}
+
+/// Skips damage as Hadoop's reader does (`Reader.readOp`), and returns the first valid operation
+/// from `from` on that is a candidate, with its offset. The time is linear for any content.
+pub(super) fn find_op<S: ReadAt + ?Sized>(
+    window: &mut Window<'_, S>,
+    from: u64,
+    is_candidate: impl Fn(OpPrefix) -> bool,
+) -> Result<Option<(u64, Frame)>, S::Error> {
+    let mut at = from;
+    loop {
+        let prefix = window.bytes(at, PREFIX_BYTES)?.first_chunk().map(OpPrefix::read);
+        if prefix.is_some_and(|prefix| prefix.opcode != OP_INVALID && !is_candidate(prefix)) {
+            at += 1;
+            continue;
+        }
+        match probe_frame(window, at, SEARCH_HASH_LIMIT_BYTES)? {
+            Frame::End => return Ok(None),
+            Frame::Bad { try_next, .. } => at = try_next,
+            op @ Frame::Op { .. } => return Ok(Some((at, op))),
+        }
+    }
+}
+
+fn read_frame_of_any_size<S: ReadAt + ?Sized>(
+    window: &mut Window<'_, S>,
+    offset: u64,
+    hash_limit_bytes: usize,
+) -> Result<Frame, S::Error> {
+    let frame = probe_frame(window, offset, hash_limit_bytes)?;
     if matches!(frame, Frame::Bad { .. })
         && let Some(prefix) = window.bytes(offset, PREFIX_BYTES)?.first_chunk().map(OpPrefix::read)
         && let Some(size) = prefix.size_bytes().filter(|size| *size > MAX_OP_BYTES)
         && prefix.opcode != OP_INVALID
-        && let (true, end) = check(window, offset, size)?
+        && let Checked { is_valid: true, end } = check_by_blocks(window, offset, size)?
     {
         return Ok(Frame::Op { opcode: prefix.opcode, txid: prefix.txid, end });
     }
     Ok(frame)
 }
 
-/// Like [`read_frame`], for a search through damaged data. Operations above [`MAX_OP_BYTES`] count
-/// as damage, because half of all random length fields would describe such an operation.
-pub(super) fn probe_frame<S: ReadAt + ?Sized>(
+/// Reads the frame at `offset`. Operations above [`MAX_OP_BYTES`] count as damage, because half of
+/// all random length fields would describe such an operation.
+fn probe_frame<S: ReadAt + ?Sized>(
     window: &mut Window<'_, S>,
     offset: u64,
+    hash_limit_bytes: usize,
 ) -> Result<Frame, S::Error> {
     let begin = window.bytes(offset, PREFIX_BYTES)?;
     let try_next = offset + 1;
@@ -65,15 +110,19 @@ pub(super) fn probe_frame<S: ReadAt + ?Sized>(
     if let Some(prefix) = partial_prefix(begin)
         && prefix.size_bytes().is_none_or(|size| size > MAX_OP_BYTES)
     {
-        return Ok(Frame::Bad { stopped_at: offset + format::UNCOUNTED_BYTES as u64, try_next });
+        return Ok(Frame::Bad { stopped_at: offset + UNCOUNTED_BYTES as u64, try_next });
     }
     let Some(prefix) = begin.first_chunk().map(OpPrefix::read) else {
         return Ok(Frame::Bad { stopped_at: offset + seen, try_next });
     };
     let size = prefix.size_bytes().unwrap_or_default();
-    let (good, end) = check(window, offset, size)?;
+    let Checked { is_valid, end } = if size <= hash_limit_bytes {
+        check(window, offset, size)?
+    } else {
+        check_by_blocks(window, offset, size)?
+    };
     let OpPrefix { opcode, txid, .. } = prefix;
-    Ok(if good {
+    Ok(if is_valid {
         Frame::Op { opcode, txid, end }
     } else {
         Frame::Bad { stopped_at: end, try_next }
@@ -88,27 +137,52 @@ fn partial_prefix(begin: &[u8]) -> Option<OpPrefix> {
     Some(OpPrefix::read(&padded))
 }
 
-/// Returns whether an operation's checksum is valid, and the offset at which the reader stops.
+/// Verifies an operation's checksum by hashing the operation.
 fn check<S: ReadAt + ?Sized>(
     window: &mut Window<'_, S>,
     offset: u64,
     size: usize,
-) -> Result<(bool, u64), S::Error> {
-    let mut digest = crc32fast::Hasher::new();
-    let mut at = offset;
-    let mut rest = size - CHECKSUM_BYTES;
-    while rest > 0 {
-        let bytes = window.bytes(at, rest.min(WINDOW_BYTES))?;
-        if bytes.is_empty() {
-            return Ok((false, at));
-        }
-        digest.update(bytes);
-        at += bytes.len() as u64;
-        rest -= bytes.len();
+) -> Result<Checked, S::Error> {
+    let content_end = offset + (size - CHECKSUM_BYTES) as u64;
+    let (checksum, at) = hash(window, offset..content_end)?;
+    if at < content_end {
+        return Ok(Checked { is_valid: false, end: at });
     }
     let expected = window.bytes(at, CHECKSUM_BYTES)?;
-    let good = expected == digest.finalize().to_be_bytes();
-    Ok((good, at + expected.len() as u64))
+    let is_valid = expected == checksum.to_be_bytes();
+    Ok(Checked { is_valid, end: at + expected.len() as u64 })
+}
+
+/// Like [`check`], for an operation longer than a block, but shares the work with the operations
+/// that overlap it.
+fn check_by_blocks<S: ReadAt + ?Sized>(
+    window: &mut Window<'_, S>,
+    offset: u64,
+    size: usize,
+) -> Result<Checked, S::Error> {
+    let rest = offset.next_multiple_of(BLOCK_BYTES)..offset + (size - CHECKSUM_BYTES) as u64;
+    let (head, at) = hash(window, offset..rest.start)?;
+    if at < rest.start {
+        return Ok(Checked { is_valid: false, end: at });
+    }
+    window.checksums.check(|buffer, at| window.source.read_at(buffer, at), head, rest)
+}
+
+/// Returns the checksum of the bytes of `range` that the file has, and the offset after them.
+fn hash<S: ReadAt + ?Sized>(
+    window: &mut Window<'_, S>,
+    range: Range<u64>,
+) -> Result<(u32, u64), S::Error> {
+    let (mut checksum, mut at) = (0, range.start);
+    while at < range.end {
+        let bytes = window.bytes(at, (range.end - at) as usize)?;
+        if bytes.is_empty() {
+            break;
+        }
+        checksum = extend(checksum, bytes);
+        at += bytes.len() as u64;
+    }
+    Ok((checksum, at))
 }
 
 /// Reads the padding after a terminator. Nothing else may follow, since a stray terminator byte
@@ -152,11 +226,13 @@ pub(super) struct Window<'a, S: ReadAt + ?Sized> {
     start: u64,
     /// The number of valid bytes in the buffer.
     filled: usize,
+    checksums: RunningChecksums,
 }
 
 impl<'a, S: ReadAt + ?Sized> Window<'a, S> {
     pub(super) fn new(source: &'a S) -> Self {
-        Self { source, buffer: vec![0; WINDOW_BYTES], start: 0, filled: 0 }
+        let checksums = RunningChecksums::default();
+        Self { source, buffer: vec![0; WINDOW_BYTES], start: 0, filled: 0, checksums }
     }
 
     /// Returns `want` bytes starting at `offset`, up to a maximum of [`WINDOW_BYTES`]. Returns

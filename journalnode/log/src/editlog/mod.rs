@@ -2,6 +2,7 @@
 //! transaction. The module does no I/O of its own; it reads files through [`ReadAt`].
 
 mod batch;
+mod checksums;
 mod decode;
 mod edits_reader;
 mod fields;
@@ -12,6 +13,8 @@ pub mod opcodes;
 pub mod operation;
 mod records;
 mod scan;
+#[cfg(test)]
+mod search_tests;
 mod survey;
 #[cfg(test)]
 mod tests;

@@ -4,7 +4,7 @@ use std::ops::Range;
 use thiserror::Error;
 
 use super::format::{MAX_OP_BYTES, OP_INVALID, OpPrefix, PREFIX_BYTES, UNCOUNTED_BYTES, is_known};
-use super::frame::{Frame, WINDOW_BYTES, Window, probe_frame, read_frame};
+use super::frame::{Frame, WINDOW_BYTES, Window, find_op, read_frame};
 use super::{HEADER_BYTES, Header, ReadAt, read_header};
 use crate::types::LayoutVersion;
 
@@ -118,9 +118,8 @@ impl<'a, S: ReadAt + ?Sized> Records<'a, S> {
         }))
     }
 
-    /// Stops at the first damage, which bounds the cost of the daemon's background reads.
-    /// Otherwise, every byte after the damage could look like the start of a 50 MB operation whose
-    /// checksum would have to be computed.
+    /// Stops at the first damage. This spares the daemon's background reads the search for the next
+    /// operation, which may have to examine every byte after the damage.
     pub fn until_damage(mut self) -> Self {
         self.until_damage = true;
         self
@@ -194,26 +193,11 @@ impl<'a, S: ReadAt + ?Sized> Records<'a, S> {
     fn resume(&mut self, from: u64) -> Result<Option<u64>, S::Error> {
         const MAX_CHEAP_OP_BYTES: usize = 4096;
         const TXIDS: Range<i64> = 1..1 << 48;
-        let is_noise = |prefix: OpPrefix| {
+        let is_candidate = |prefix: OpPrefix| {
             let is_long = prefix.size_bytes().is_some_and(|size| size > MAX_CHEAP_OP_BYTES);
-            prefix.opcode != OP_INVALID
-                && is_long
-                && !(is_known(prefix.opcode) && TXIDS.contains(&prefix.txid))
+            is_known(prefix.opcode) && (!is_long || TXIDS.contains(&prefix.txid))
         };
-        let mut at = from;
-        loop {
-            let prefix = self.window.bytes(at, PREFIX_BYTES)?.first_chunk().map(OpPrefix::read);
-            if prefix.is_some_and(is_noise) {
-                at += 1;
-                continue;
-            }
-            match probe_frame(&mut self.window, at)? {
-                Frame::End => return Ok(None),
-                Frame::Bad { try_next, .. } => at = try_next,
-                Frame::Op { opcode, .. } if !is_known(opcode) => at += 1,
-                Frame::Op { .. } => return Ok(Some(at)),
-            }
-        }
+        Ok(find_op(&mut self.window, from, is_candidate)?.map(|(offset, _)| offset))
     }
 
     fn padding(&mut self) -> Result<Record, S::Error> {

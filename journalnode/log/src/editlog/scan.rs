@@ -1,7 +1,7 @@
 use thiserror::Error;
 
-use super::format::is_known;
-use super::frame::{Frame, Window, probe_frame, read_frame};
+use super::format::{OpPrefix, is_known};
+use super::frame::{Frame, Window, find_op, read_frame};
 use super::{HEADER_BYTES, Header, ReadAt, read_header};
 use crate::types::{LayoutVersion, TxId};
 
@@ -139,18 +139,9 @@ fn resynchronise<S: ReadAt + ?Sized>(
     window: &mut Window<'_, S>,
     from: u64,
 ) -> Result<Frame, S::Error> {
-    let mut at = from;
-    loop {
-        match probe_frame(window, at)? {
-            Frame::Bad { try_next, .. } => at = try_next,
-            Frame::Op { opcode, txid, .. }
-                if !is_known(opcode) && TxId::from_java(txid).is_some() =>
-            {
-                at += 1;
-            }
-            frame => return Ok(frame),
-        }
-    }
+    let is_candidate =
+        |prefix: OpPrefix| is_known(prefix.opcode) || TxId::from_java(prefix.txid).is_none();
+    Ok(find_op(window, from, is_candidate)?.map_or(Frame::End, |(_, op)| op))
 }
 
 /// The verified part of an edits file: every operation up to `offset` had a correct checksum, and

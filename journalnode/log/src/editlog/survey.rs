@@ -6,7 +6,7 @@
 //! `docs/design/journal.md`.
 
 use super::format::{OpPrefix, PREFIX_BYTES, UNCOUNTED_BYTES};
-use super::frame::{Frame, WINDOW_BYTES, Window, read_frame};
+use super::frame::{Frame, WINDOW_BYTES, Window, read_frame, read_suspect_frame};
 use super::scan::begin;
 use super::{HEADER_BYTES, MIN_OP_BYTES, OP_INVALID, ReadAt, ScanError, Tail};
 use crate::types::TxId;
@@ -61,7 +61,7 @@ pub fn survey<S: ReadAt + ?Sized>(
     let start = begin(&mut window)?;
     let mut reader = SurveyReader { window, at: start.valid_bytes, first, last: None };
     let is_damaged = match start.header {
-        Some(_) => reader.advance_to_damage(),
+        Some(_) => reader.advance_to_damage(read_frame),
         None => reader.has_overwritten_header(),
     };
     let intact = Tail { header: start.header, last: reader.last };
@@ -77,7 +77,7 @@ struct SurveyReader<'a, S: ReadAt + ?Sized> {
     last: Option<TxId>,
 }
 
-impl<S: ReadAt + ?Sized> SurveyReader<'_, S> {
+impl<'a, S: ReadAt + ?Sized> SurveyReader<'a, S> {
     fn expected(&self) -> TxId {
         self.last.map_or(self.first, TxId::next)
     }
@@ -89,9 +89,12 @@ impl<S: ReadAt + ?Sized> SurveyReader<'_, S> {
     }
 
     /// Reads valid operations. Returns false if the log ends without further damage.
-    fn advance_to_damage(&mut self) -> Result<bool, S::Error> {
+    fn advance_to_damage(
+        &mut self,
+        read: impl Fn(&mut Window<'a, S>, u64) -> Result<Frame, S::Error>,
+    ) -> Result<bool, S::Error> {
         loop {
-            match read_frame(&mut self.window, self.at)? {
+            match read(&mut self.window, self.at)? {
                 Frame::Op { txid, end, .. } if TxId::from_java(txid).is_some() => {
                     self.last = self.last.max(Some(TxId(txid)));
                     self.at = end;
@@ -120,7 +123,7 @@ impl<S: ReadAt + ?Sized> SurveyReader<'_, S> {
             };
             is_corrupt |= is_committed || appearance == Appearance::Altered;
             self.at = next;
-            if !self.advance_to_damage()? {
+            if !self.advance_to_damage(read_suspect_frame)? {
                 break;
             }
         }
@@ -182,7 +185,7 @@ impl<S: ReadAt + ?Sized> SurveyReader<'_, S> {
                 continue;
             };
             from += found as u64;
-            if matches!(read_frame(&mut self.window, from)?, Frame::Op { .. }) {
+            if matches!(read_suspect_frame(&mut self.window, from)?, Frame::Op { .. }) {
                 return Ok(Some(from));
             }
             from += 1;
