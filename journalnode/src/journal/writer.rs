@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, SystemTime};
 
-use journalnode_log::engine::{Effect, Failure, Refusal};
+use journalnode_log::engine::{Effect, Failure};
 use journalnode_log::types::Epoch;
 use parking_lot::MutexGuard;
 use tokio::time::Instant;
@@ -176,8 +176,6 @@ impl WriterRelation {
     }
 }
 
-const OUT_OF_SYNC: &str = "org.apache.hadoop.hdfs.qjournal.protocol.JournalOutOfSyncException";
-
 /// Detects that the writer has excluded this node. A NameNode excludes a node that missed a write
 /// until it starts the next segment (HDFS-15060). Only the NameNode's requests reveal this: first a
 /// batch that does not continue this node's log, then heartbeats when the NameNode flushes.
@@ -185,9 +183,7 @@ impl Journal {
     /// Records that a request has failed. Only a batch that does not continue this node's log marks
     /// the node as excluded, so the requests of a fenced writer have no effect.
     pub(crate) fn refused_writer(&self, failure: &Failure) {
-        if failure.java_class() == OUT_OF_SYNC
-            || matches!(failure, Failure::Refused(Refusal::NotWriterEpoch { .. }))
-        {
+        if matches!(failure, Failure::Refused(refusal) if refusal.is_out_of_sync()) {
             self.note_out_of_step();
         }
     }

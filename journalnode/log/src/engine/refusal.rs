@@ -374,14 +374,56 @@ pub enum Refusal {
     },
 }
 
+/// The exceptions with which Hadoop's JournalNode refuses a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Exception {
+    NotFormatted,
+    OutOfSync,
+    Io,
+    IllegalArgument,
+    IllegalState,
+    Assertion,
+    FileNotFound,
+    NewerTxnId,
+    CacheMiss,
+    InconsistentFsState,
+}
+
 impl Refusal {
     /// Returns the class that Hadoop's JournalNode throws in this case.
     pub fn java_class(&self) -> &'static str {
-        use Refusal::*;
-        match self {
-            NotFormatted { .. } => {
+        match self.exception() {
+            Exception::NotFormatted => {
                 "org.apache.hadoop.hdfs.qjournal.protocol.JournalNotFormattedException"
             }
+            Exception::OutOfSync => {
+                "org.apache.hadoop.hdfs.qjournal.protocol.JournalOutOfSyncException"
+            }
+            Exception::Io => "java.io.IOException",
+            Exception::IllegalArgument => "java.lang.IllegalArgumentException",
+            Exception::IllegalState => "java.lang.IllegalStateException",
+            Exception::Assertion => "java.lang.AssertionError",
+            Exception::FileNotFound => "java.io.FileNotFoundException",
+            Exception::NewerTxnId => "org.apache.hadoop.hdfs.qjournal.server.NewerTxnIdException",
+            Exception::CacheMiss => {
+                "org.apache.hadoop.hdfs.qjournal.server.JournaledEditsCache$CacheMissException"
+            }
+            Exception::InconsistentFsState => {
+                "org.apache.hadoop.hdfs.server.common.InconsistentFSStateException"
+            }
+        }
+    }
+
+    /// Whether the request does not continue this node's log. The writer then excludes this node
+    /// until it starts the next segment.
+    pub fn is_out_of_sync(&self) -> bool {
+        self.exception() == Exception::OutOfSync || matches!(self, Self::NotWriterEpoch { .. })
+    }
+
+    fn exception(&self) -> Exception {
+        use Refusal::*;
+        match self {
+            NotFormatted { .. } => Exception::NotFormatted,
             StaleSerial { .. }
             | NoSegmentOpen
             | SegmentFailed { .. }
@@ -390,9 +432,7 @@ impl Refusal {
             | WrittenShort { .. }
             | DiskShort { .. }
             | NotRecoveredHere { .. }
-            | NothingToFinalize(_) => {
-                "org.apache.hadoop.hdfs.qjournal.protocol.JournalOutOfSyncException"
-            }
+            | NothingToFinalize(_) => Exception::OutOfSync,
             OldEpoch { .. }
             | NotWriterEpoch { .. }
             | ProposedEpoch { .. }
@@ -402,13 +442,13 @@ impl Refusal {
             | SegmentDamaged { .. }
             | TemporaryDirectory { .. }
             | CacheDisabled
-            | RollbackVersion { .. } => "java.io.IOException",
+            | RollbackVersion { .. } => Exception::Io,
             CommittedBackward { .. }
             | BadTransactionCount(_)
             | BadFirstTxId(_)
             | OtherEnd { .. }
             | BadRecoveryState { .. }
-            | BadMaxTxns(_) => "java.lang.IllegalArgumentException",
+            | BadMaxTxns(_) => Exception::IllegalArgument,
             AlreadyFinalized { .. }
             | HoldsTransactions(_)
             | MoreThanOneSegment(_)
@@ -419,18 +459,14 @@ impl Refusal {
             | NotDamaged(_)
             | ManifestOverlap { .. }
             | DiscardInsideSegment
-            | UninitializedNamespace => "java.lang.IllegalStateException",
+            | UninitializedNamespace => Exception::IllegalState,
             OutOfOrderEpochs { .. } | WouldDiscardCommitted { .. } | OverFinalized => {
-                "java.lang.AssertionError"
+                Exception::Assertion
             }
-            NoVersionFile { .. } => "java.io.FileNotFoundException",
-            NewerTxnId { .. } => "org.apache.hadoop.hdfs.qjournal.server.NewerTxnIdException",
-            CacheMiss { .. } => {
-                "org.apache.hadoop.hdfs.qjournal.server.JournaledEditsCache$CacheMissException"
-            }
-            Inconsistent { .. } => {
-                "org.apache.hadoop.hdfs.server.common.InconsistentFSStateException"
-            }
+            NoVersionFile { .. } => Exception::FileNotFound,
+            NewerTxnId { .. } => Exception::NewerTxnId,
+            CacheMiss { .. } => Exception::CacheMiss,
+            Inconsistent { .. } => Exception::InconsistentFsState,
         }
     }
 }

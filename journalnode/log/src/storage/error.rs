@@ -2,7 +2,7 @@ use std::path::{Path, PathBuf};
 
 use thiserror::Error;
 
-use super::disk::DiskError;
+use super::disk::{DiskError, DiskOperation};
 use crate::editlog::{ScanError, SegmentError};
 use crate::types::StorageInfo;
 
@@ -93,7 +93,7 @@ impl StorageError {
     /// Returns the class that Hadoop's JournalNode would throw.
     pub fn java_class(&self) -> &'static str {
         match self {
-            Self::Disk(error) if error.is_not_found() && error.operation == "open" => {
+            Self::Disk(error) if error.is_not_found() && error.operation == DiskOperation::Open => {
                 "java.io.FileNotFoundException"
             }
             Self::Disk(_) | Self::Locked { .. } | Self::Corrupt { .. } | Self::Append { .. } => {
@@ -128,7 +128,7 @@ impl StorageError {
     /// Whether a sync failed. If so, the unsynced data may be lost, and the kernel will not report
     /// the error again.
     pub fn is_sync_failure(&self) -> bool {
-        matches!(self, Self::Disk(error) if error.operation.starts_with("sync"))
+        matches!(self, Self::Disk(error) if error.operation == DiskOperation::Sync)
     }
 
     pub(super) fn inconsistent(directory: &Path, reason: impl Into<String>) -> Self {

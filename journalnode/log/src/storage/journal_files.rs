@@ -29,6 +29,8 @@ pub struct JournalFiles {
 pub struct OpenedSegment {
     /// The file's name.
     pub name: String,
+    /// Whether the segment is in progress, so that the file may end in padding.
+    pub is_in_progress: bool,
     /// The length of the file when it was opened, in bytes.
     pub len: u64,
     /// The open file.
@@ -175,8 +177,9 @@ impl JournalFiles {
     /// Opens an edits file to send it.
     pub fn open_segment(&self, file: SegmentFile) -> Result<OpenedSegment, StorageError> {
         let name = layout::name_of(self.disk.as_ref(), &self.layout, file)?;
+        let is_in_progress = file.is_in_progress();
         let file = self.disk.open(&self.layout.current.join(&name), OpenMode::Read)?;
-        Ok(OpenedSegment { name, len: file.len_bytes()?, file })
+        Ok(OpenedSegment { name, is_in_progress, len: file.len_bytes()?, file })
     }
 
     /// Reads the stored report of an archiver.
@@ -266,6 +269,7 @@ impl JournalFiles {
         let opened = self.disk.open(&path, OpenMode::Read)?;
         Ok(OpenedSegment {
             name: path.display().to_string(),
+            is_in_progress: file.is_in_progress(),
             len: opened.len_bytes()?,
             file: opened,
         })

@@ -12,7 +12,7 @@ use std::time::{Instant, SystemTime};
 
 use bytes::Bytes;
 
-use super::disk::{Disk, DiskError, DiskFile, HeldLock, LockAttempt, OpenMode};
+use super::disk::{Disk, DiskError, DiskFile, DiskOperation, HeldLock, LockAttempt, OpenMode};
 use super::error::StorageError;
 use super::finalized_segments::Purged;
 use super::format::StorageOptions;
@@ -494,7 +494,9 @@ impl JournalStorage {
     fn rename_new(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
         match self.disk.rename_no_replace(from, to) {
             Err(error) if error.is_unsupported() => match self.disk.kind(to)? {
-                Some(_) => Err(DiskError::new("rename", from, io::ErrorKind::AlreadyExists)),
+                Some(_) => {
+                    Err(DiskError::new(DiskOperation::Rename, from, io::ErrorKind::AlreadyExists))
+                }
                 None => self.disk.rename(from, to),
             },
             renamed => renamed,

@@ -5,7 +5,7 @@
 use std::cmp::Ordering;
 use std::path::{Path, PathBuf};
 
-use super::disk::{Disk, DiskError, DiskFile, OpenMode, if_found};
+use super::disk::{Disk, DiskError, DiskFile, DiskOperation, OpenMode, if_found};
 use super::error::StorageError;
 use super::layout::with_suffix;
 use crate::types::TxId;
@@ -40,7 +40,7 @@ fn write(disk: &dyn Disk, path: &Path, content: &[u8]) -> Result<(), DiskError> 
 /// must not take the journal out of service as other failed syncs do.
 pub(super) fn sync_new_file(file: &dyn DiskFile) -> Result<(), DiskError> {
     file.sync_all().map_err(|error| match error.is_denied() {
-        true => DiskError { operation: "write", ..error },
+        true => DiskError { operation: DiskOperation::Write, ..error },
         false => error,
     })
 }

@@ -64,7 +64,7 @@ impl Transfer {
         blocking: Blocking,
     ) -> Self {
         Self {
-            padded: segment.name.starts_with("edits_inprogress_"),
+            padded: segment.is_in_progress,
             name: segment.name,
             file: segment.file.into(),
             sent,

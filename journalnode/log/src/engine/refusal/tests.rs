@@ -19,6 +19,8 @@ const ASSERTION: &str = "java.lang.AssertionError";
 fn all_are(class: &str, cases: &[(Refusal, &str)]) {
     for (refusal, text) in cases {
         assert_eq!(refusal.java_class(), class, "{refusal:?}");
+        let is_out_of_sync = class == OUT_OF_SYNC || matches!(refusal, NotWriterEpoch { .. });
+        assert_eq!(refusal.is_out_of_sync(), is_out_of_sync, "{refusal:?}");
         assert!(refusal.to_string().contains(text), "{refusal}");
     }
 }

@@ -22,7 +22,7 @@ use nix::libc;
 use parking_lot::{Mutex, MutexGuard};
 use tracing::warn;
 
-use super::{DiskError, HeldLock, LockAttempt};
+use super::{DiskError, DiskOperation, HeldLock, LockAttempt};
 
 /// The maximum length of the owner's name that is read from the lock file, in bytes.
 const OWNER_LIMIT_BYTES: usize = 512;
@@ -110,17 +110,17 @@ fn take_among(
     path: &Path,
     owner: &str,
 ) -> Result<LockAttempt, DiskError> {
-    let path = absolute(path).map_err(|e| DiskError::new("find", path, e))?;
+    let path = absolute(path).map_err(|e| DiskError::new(DiskOperation::Find, path, e))?;
     let mut locks_now = guard(locks);
     for _ in 0..REMOVED_LOCK_RETRIES {
         // Opening the file and closing it again would release the lock.
         if metadata(&path).is_ok_and(|there| locks_now.files.contains(&id(&there))) {
             return Ok(LockAttempt::Busy { owner: owner.to_owned() });
         }
-        let file = open(&path).map_err(|e| DiskError::new("open", &path, e))?;
+        let file = open(&path).map_err(|e| DiskError::new(DiskOperation::Open, &path, e))?;
         match request(&file, &mut locks_now) {
             Err(Errno::EAGAIN | Errno::EACCES) => return Ok(busy(&file)),
-            Err(e) => return Err(DiskError::new("lock", &path, e)),
+            Err(e) => return Err(DiskError::new(DiskOperation::Lock, &path, e)),
             Ok(()) => {}
         }
         if !is_still_at(&file, &path) {
@@ -128,11 +128,12 @@ fn take_among(
         }
         // The lock holds even if a full disk has no room for the owner's name.
         if let Err(error) = file.write_all_at(owner.as_bytes(), 0) {
-            warn!("{}", DiskError::new("write the owner's name to", &path, error));
+            warn!("{}", DiskError::new(DiskOperation::WriteOwner, &path, error));
         }
         let mut process_lock = None;
         if locks_now.are_used {
-            let file = id(&file.metadata().map_err(|e| DiskError::new("stat", &path, e))?);
+            let file =
+                id(&file.metadata().map_err(|e| DiskError::new(DiskOperation::Stat, &path, e))?);
             locks_now.files.insert(file);
             process_lock = Some((file, locks));
         }
@@ -146,11 +147,11 @@ fn take_among(
 /// again, which always succeeds on a descriptor that already holds it. It also checks that the path
 /// still refers to the locked file.
 pub(super) fn adopt(path: &Path, shared: OwnedFd) -> Result<LockAttempt, DiskError> {
-    let path = absolute(path).map_err(|e| DiskError::new("find", path, e))?;
+    let path = absolute(path).map_err(|e| DiskError::new(DiskOperation::Find, path, e))?;
     let file = File::from(shared);
     match fcntl(&file, FcntlArg::F_OFD_SETLK(&whole_file())) {
         Err(Errno::EAGAIN | Errno::EACCES) => return Ok(busy(&file)),
-        Err(e) => return Err(DiskError::new("lock", &path, e)),
+        Err(e) => return Err(DiskError::new(DiskOperation::Lock, &path, e)),
         Ok(_) => {}
     }
     if !is_still_at(&file, &path) {

@@ -76,7 +76,7 @@ pub trait Disk: Debug + Send + Sync + 'static {
     /// Adopts a lock that another process acquired and [shared](HeldLock::share). The lock file is
     /// not changed until this process [takes ownership](HeldLock::take_up).
     fn adopt_lock(&self, path: &Path, _shared: OwnedFd) -> Result<LockAttempt, DiskError> {
-        Err(DiskError::new("adopt the lock", path, io::ErrorKind::Unsupported))
+        Err(DiskError::new(DiskOperation::AdoptLock, path, io::ErrorKind::Unsupported))
     }
     /// Returns the number of bytes that this process may still write to the file system of `path`.
     fn free_space_bytes(&self, path: &Path) -> Result<u64, DiskError>;
@@ -86,17 +86,70 @@ pub trait Disk: Debug + Send + Sync + 'static {
 #[derive(Clone, Debug, Error)]
 #[error("cannot {operation} {}: {}", path.display(), without_error_codes(&source.to_string()))]
 pub struct DiskError {
-    /// The failed operation, as a verb: `open`, `sync`.
-    pub operation: &'static str,
+    /// The failed operation.
+    pub operation: DiskOperation,
     /// The path on which the operation failed.
     pub path: PathBuf,
     /// The error that was returned.
     pub source: Arc<io::Error>,
 }
 
+/// The kind of a file system operation. It is displayed as the verb of an error message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, derive_more::Display)]
+pub enum DiskOperation {
+    /// Opening a file or a directory.
+    #[display("open")]
+    Open,
+    /// Reading the metadata of a file or a file system.
+    #[display("stat")]
+    Stat,
+    /// Listing a directory.
+    #[display("list")]
+    List,
+    /// Reading a file.
+    #[display("read")]
+    Read,
+    /// Writing a file.
+    #[display("write")]
+    Write,
+    /// Syncing a file or a directory. After a failure, unsynced data may be lost.
+    #[display("sync")]
+    Sync,
+    /// Truncating or extending a file.
+    #[display("set length of")]
+    SetLength,
+    /// Creating a directory.
+    #[display("create")]
+    Create,
+    /// Renaming a file or a directory.
+    #[display("rename")]
+    Rename,
+    /// Creating a hard link.
+    #[display("link")]
+    Link,
+    /// Removing a file or a directory.
+    #[display("remove")]
+    Remove,
+    /// Changing the permission bits.
+    #[display("set permissions of")]
+    SetPermissions,
+    /// Resolving the path of a lock file.
+    #[display("find")]
+    Find,
+    /// Locking a file.
+    #[display("lock")]
+    Lock,
+    /// Adopting the lock of another process.
+    #[display("adopt the lock")]
+    AdoptLock,
+    /// Writing the owner's name into a lock file.
+    #[display("write the owner's name to")]
+    WriteOwner,
+}
+
 impl DiskError {
     /// Creates an error for an operation on a path.
-    pub fn new(operation: &'static str, path: &Path, source: impl Into<io::Error>) -> Self {
+    pub fn new(operation: DiskOperation, path: &Path, source: impl Into<io::Error>) -> Self {
         Self { operation, path: path.to_owned(), source: Arc::new(source.into()) }
     }
 

@@ -7,7 +7,9 @@ use std::{fs, io};
 
 use rustix::fs::{Access, CWD, Mode, OFlags, RawDir, RenameFlags};
 
-use super::{Disk, DiskError, DiskFile, Entry, EntryKind, LockAttempt, OpenMode, lock};
+use super::{
+    Disk, DiskError, DiskFile, DiskOperation, Entry, EntryKind, LockAttempt, OpenMode, lock,
+};
 
 /// The size of the buffer for directory listings, in bytes. It holds about 3,500 names of finalized
 /// segments.
@@ -25,7 +27,8 @@ pub struct RealDisk;
 
 impl Disk for RealDisk {
     fn open(&self, path: &Path, mode: OpenMode) -> Result<Box<dyn DiskFile>, DiskError> {
-        let file = options(mode).open(path).map_err(|e| DiskError::new("open", path, e))?;
+        let file =
+            options(mode).open(path).map_err(|e| DiskError::new(DiskOperation::Open, path, e))?;
         let syncs_writes = matches!(mode, OpenMode::Truncate { sync_on_write: true });
         Ok(Box::new(RealFile { file, path: path.to_owned(), syncs_writes }))
     }
@@ -34,16 +37,16 @@ impl Disk for RealDisk {
         match fs::metadata(path) {
             Ok(metadata) => Ok(Some(kind_of(metadata.file_type()))),
             Err(e) if is_absent(&e) => Ok(None),
-            Err(e) => Err(DiskError::new("stat", path, e)),
+            Err(e) => Err(DiskError::new(DiskOperation::Stat, path, e)),
         }
     }
 
     fn read_dir(&self, path: &Path) -> Result<Vec<Entry>, DiskError> {
-        list(path).map_err(|e| DiskError::new("list", path, e))
+        list(path).map_err(|e| DiskError::new(DiskOperation::List, path, e))
     }
 
     fn visit_names(&self, path: &Path, visit: &mut dyn FnMut(&str)) -> Result<(), DiskError> {
-        visit_names(path, visit).map_err(|e| DiskError::new("list", path, e))
+        visit_names(path, visit).map_err(|e| DiskError::new(DiskOperation::List, path, e))
     }
 
     /// Returns the ctime rather than the mtime, because restoring a backup also restores the old
@@ -58,28 +61,28 @@ impl Disk for RealDisk {
     }
 
     fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
-        fs::rename(from, to).map_err(|e| DiskError::new("rename", from, e))
+        fs::rename(from, to).map_err(|e| DiskError::new(DiskOperation::Rename, from, e))
     }
 
     fn rename_no_replace(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
         rustix::fs::renameat_with(CWD, from, CWD, to, RenameFlags::NOREPLACE)
-            .map_err(|e| DiskError::new("rename", from, e))
+            .map_err(|e| DiskError::new(DiskOperation::Rename, from, e))
     }
 
     fn hard_link(&self, original: &Path, link: &Path) -> Result<(), DiskError> {
-        fs::hard_link(original, link).map_err(|e| DiskError::new("link", link, e))
+        fs::hard_link(original, link).map_err(|e| DiskError::new(DiskOperation::Link, link, e))
     }
 
     fn remove_file(&self, path: &Path) -> Result<(), DiskError> {
-        fs::remove_file(path).map_err(|e| DiskError::new("remove", path, e))
+        fs::remove_file(path).map_err(|e| DiskError::new(DiskOperation::Remove, path, e))
     }
 
     fn remove_dir_all(&self, path: &Path) -> Result<(), DiskError> {
-        fs::remove_dir_all(path).map_err(|e| DiskError::new("remove", path, e))
+        fs::remove_dir_all(path).map_err(|e| DiskError::new(DiskOperation::Remove, path, e))
     }
 
     fn create_dir(&self, path: &Path) -> Result<(), DiskError> {
-        fs::create_dir(path).map_err(|e| DiskError::new("create", path, e))
+        fs::create_dir(path).map_err(|e| DiskError::new(DiskOperation::Create, path, e))
     }
 
     fn create_dir_all(&self, path: &Path) -> Result<(), DiskError> {
@@ -91,10 +94,10 @@ impl Disk for RealDisk {
         }
         match DirBuilder::new().create(path) {
             Err(e) if e.kind() != io::ErrorKind::AlreadyExists => {
-                Err(DiskError::new("create", path, e))
+                Err(DiskError::new(DiskOperation::Create, path, e))
             }
             Err(_) if !path.is_dir() => {
-                Err(DiskError::new("create", path, rustix::io::Errno::NOTDIR))
+                Err(DiskError::new(DiskOperation::Create, path, rustix::io::Errno::NOTDIR))
             }
             _ => path.parent().map_or(Ok(()), |parent| self.sync_dir(parent)),
         }
@@ -102,7 +105,7 @@ impl Disk for RealDisk {
 
     fn set_permissions(&self, path: &Path, mode: u32) -> Result<(), DiskError> {
         fs::set_permissions(path, Permissions::from_mode(mode))
-            .map_err(|e| DiskError::new("set permissions of", path, e))
+            .map_err(|e| DiskError::new(DiskOperation::SetPermissions, path, e))
     }
 
     fn is_writable(&self, path: &Path) -> bool {
@@ -116,8 +119,9 @@ impl Disk for RealDisk {
     fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {
         // A failure to open, for example for lack of descriptors, is not a failed sync: no data was
         // lost.
-        let directory = fs::File::open(path).map_err(|e| DiskError::new("open", path, e))?;
-        match directory.sync_all().map_err(|e| DiskError::new("sync", path, e)) {
+        let directory =
+            fs::File::open(path).map_err(|e| DiskError::new(DiskOperation::Open, path, e))?;
+        match directory.sync_all().map_err(|e| DiskError::new(DiskOperation::Sync, path, e)) {
             // Some network file systems cannot sync a directory. Hadoop's JournalNode never tries.
             Err(error) if error.is_unsupported() => Ok(()),
             synced => synced,
@@ -133,7 +137,8 @@ impl Disk for RealDisk {
     }
 
     fn free_space_bytes(&self, path: &Path) -> Result<u64, DiskError> {
-        let stat = rustix::fs::statvfs(path).map_err(|e| DiskError::new("stat", path, e))?;
+        let stat =
+            rustix::fs::statvfs(path).map_err(|e| DiskError::new(DiskOperation::Stat, path, e))?;
         // Root may also use the reserved blocks, except for those that ext4 keeps for its metadata:
         // 2 % of the file system, and at most 4096 blocks.
         let for_root = stat.f_bfree.saturating_sub((stat.f_blocks / 50).min(4096));
@@ -211,7 +216,7 @@ pub(super) struct RealFile {
 }
 
 impl RealFile {
-    fn named<T>(&self, operation: &'static str, result: io::Result<T>) -> Result<T, DiskError> {
+    fn named<T>(&self, operation: DiskOperation, result: io::Result<T>) -> Result<T, DiskError> {
         result.map_err(|e| DiskError::new(operation, &self.path, e))
     }
 }
@@ -224,14 +229,14 @@ impl DiskFile for RealFile {
                 Ok(0) => break,
                 Ok(read) => filled += read,
                 Err(e) if e.kind() == io::ErrorKind::Interrupted => {}
-                Err(e) => return self.named("read", Err(e)),
+                Err(e) => return self.named(DiskOperation::Read, Err(e)),
             }
         }
         Ok(filled)
     }
 
     fn write_all_at(&self, bytes: &[u8], offset: u64) -> Result<(), DiskError> {
-        self.named("write", self.file.write_all_at(bytes, offset))
+        self.named(DiskOperation::Write, self.file.write_all_at(bytes, offset))
     }
 
     fn fill_at(&self, bytes: &[u8], offset: u64) -> Result<(), DiskError> {
@@ -242,21 +247,21 @@ impl DiskFile for RealFile {
     }
 
     fn set_len(&self, len_bytes: u64) -> Result<(), DiskError> {
-        self.named("set length of", self.file.set_len(len_bytes))
+        self.named(DiskOperation::SetLength, self.file.set_len(len_bytes))
     }
 
     fn len_bytes(&self) -> Result<u64, DiskError> {
-        self.named("stat", self.file.metadata()).map(|metadata| metadata.len())
+        self.named(DiskOperation::Stat, self.file.metadata()).map(|metadata| metadata.len())
     }
 
     // `io_uring` would not be faster: it runs `fdatasync` on a kernel thread, so it saves no
     // wake-up.
     fn sync_data(&self) -> Result<(), DiskError> {
-        self.named("sync", self.file.sync_data())
+        self.named(DiskOperation::Sync, self.file.sync_data())
     }
 
     fn sync_all(&self) -> Result<(), DiskError> {
-        self.named("sync", self.file.sync_all())
+        self.named(DiskOperation::Sync, self.file.sync_all())
     }
 
     fn forget_cached(&self) {

@@ -10,7 +10,7 @@ use super::{accept_recovery, append, written};
 use crate::engine::fixture::{file, namespace, storage};
 use crate::engine::{Effect, ScanTarget};
 use crate::storage::disk::faulty::FaultyDisk;
-use crate::storage::disk::{Disk, DiskError, OpenMode, RealDisk};
+use crate::storage::disk::{Disk, DiskError, DiskOperation, OpenMode, RealDisk};
 use crate::storage::segment_writer::SegmentWriter;
 use crate::storage::{JournalStorage, PREALLOCATION_BYTES, StorageError, StorageOptions};
 use crate::types::{Epoch, LayoutVersion, TxId};
@@ -70,7 +70,7 @@ fn sync_on_write_opens_the_file_with_o_dsync() {
 
 #[test]
 fn an_io_error_is_none_of_the_tolerated_errors() {
-    let error = DiskError::new("sync", Path::new(ROOT), Errno::IO);
+    let error = DiskError::new(DiskOperation::Sync, Path::new(ROOT), Errno::IO);
     assert!(!error.is_unsupported());
     assert!(!error.is_denied());
     assert!(!error.is_already_exists());

@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 
 use super::Lie;
 use super::state::{NodeId, PlannedResult, State, failed, off};
-use crate::storage::disk::{DiskError, DiskFile, HeldLock};
+use crate::storage::disk::{DiskError, DiskFile, DiskOperation, HeldLock};
 
 /// An open file of a [`FaultyDisk`](super::FaultyDisk). A crash invalidates it.
 #[derive(Debug)]
@@ -21,7 +21,7 @@ pub(super) struct FaultyFile {
 impl FaultyFile {
     fn with<T>(
         &self,
-        operation: &'static str,
+        operation: DiskOperation,
         body: impl FnOnce(&mut State) -> io::Result<T>,
     ) -> Result<T, DiskError> {
         let mut state = self.state.lock();
@@ -54,7 +54,7 @@ impl FaultyFile {
     }
 
     fn sync(&self) -> Result<(), DiskError> {
-        self.with("sync", |state| match state.plan.next() {
+        self.with(DiskOperation::Sync, |state| match state.plan.next() {
             PlannedResult::Works if state.lie == Some(Lie::FilesAreSynced) => Ok(()),
             PlannedResult::Works => {
                 state.file_mut(self.node)?.sync();
@@ -78,7 +78,7 @@ impl FaultyFile {
 
 impl DiskFile for FaultyFile {
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> Result<usize, DiskError> {
-        self.with("read", |state| {
+        self.with(DiskOperation::Read, |state| {
             let content = &state.file(self.node)?.seen;
             let read = content.read(offset as usize, buffer);
             if let Some(bad) = state.unreadable.get(&self.node)
@@ -91,12 +91,12 @@ impl DiskFile for FaultyFile {
     }
 
     fn write_all_at(&self, bytes: &[u8], offset: u64) -> Result<(), DiskError> {
-        self.with("write", |state| self.write(state, bytes, offset as usize))?;
+        self.with(DiskOperation::Write, |state| self.write(state, bytes, offset as usize))?;
         if self.sync_on_write { self.sync() } else { Ok(()) }
     }
 
     fn set_len(&self, len_bytes: u64) -> Result<(), DiskError> {
-        self.with("set length of", |state| {
+        self.with(DiskOperation::SetLength, |state| {
             state.run(|state| {
                 let file = state.file_mut(self.node)?;
                 let freed = (file.seen.len() as u64).saturating_sub(len_bytes);
@@ -108,7 +108,7 @@ impl DiskFile for FaultyFile {
     }
 
     fn len_bytes(&self) -> Result<u64, DiskError> {
-        self.with("stat", |state| Ok(state.file(self.node)?.seen.len() as u64))
+        self.with(DiskOperation::Stat, |state| Ok(state.file(self.node)?.seen.len() as u64))
     }
 
     fn sync_data(&self) -> Result<(), DiskError> {

@@ -23,7 +23,7 @@ use file::{FaultyFile, FaultyLock};
 use parking_lot::{Mutex, MutexGuard};
 use state::{DirNode, FileNode, Node, PlannedResult, State, failed, off};
 
-use super::{Disk, DiskError, DiskFile, Entry, EntryKind, LockAttempt, OpenMode};
+use super::{Disk, DiskError, DiskFile, DiskOperation, Entry, EntryKind, LockAttempt, OpenMode};
 
 /// The simulated disk. Clones share the same state.
 #[derive(Clone, Debug)]
@@ -122,7 +122,7 @@ impl FaultyDisk {
 
     fn change<T>(
         &self,
-        operation: &'static str,
+        operation: DiskOperation,
         path: &Path,
         change: impl FnOnce(&mut State) -> io::Result<T>,
     ) -> Result<T, DiskError> {
@@ -131,7 +131,7 @@ impl FaultyDisk {
 
     fn inspect<T>(
         &self,
-        operation: &'static str,
+        operation: DiskOperation,
         path: &Path,
         inspect: impl FnOnce(&State) -> io::Result<T>,
     ) -> Result<T, DiskError> {
@@ -149,13 +149,14 @@ impl FaultyDisk {
     }
 
     fn open_or_create(&self, path: &Path, truncate: bool) -> Result<u64, DiskError> {
-        match self.inspect("open", path, |state| state.find(path)) {
-            Ok(node) if truncate => self.change("open", path, |state| {
+        match self.inspect(DiskOperation::Open, path, |state| state.find(path)) {
+            Ok(node) if truncate => self.change(DiskOperation::Open, path, |state| {
                 state.file_mut(node)?.set_len(0);
                 Ok(node)
             }),
-            Err(error) if error.is_not_found() => self
-                .change("open", path, |state| state.create(path, Node::File(FileNode::default()))),
+            Err(error) if error.is_not_found() => self.change(DiskOperation::Open, path, |state| {
+                state.create(path, Node::File(FileNode::default()))
+            }),
             found => found,
         }
     }
@@ -164,10 +165,12 @@ impl FaultyDisk {
 impl Disk for FaultyDisk {
     fn open(&self, path: &Path, mode: OpenMode) -> Result<Box<dyn DiskFile>, DiskError> {
         let node = match mode {
-            OpenMode::Read | OpenMode::Update => self.inspect("open", path, |state| {
-                let node = state.find(path)?;
-                state.file(node).map(|_| node)
-            })?,
+            OpenMode::Read | OpenMode::Update => {
+                self.inspect(DiskOperation::Open, path, |state| {
+                    let node = state.find(path)?;
+                    state.file(node).map(|_| node)
+                })?
+            }
             OpenMode::Create => self.open_or_create(path, false)?,
             OpenMode::Truncate { .. } => self.open_or_create(path, true)?,
         };
@@ -175,7 +178,7 @@ impl Disk for FaultyDisk {
     }
 
     fn kind(&self, path: &Path) -> Result<Option<EntryKind>, DiskError> {
-        let found = self.inspect("stat", path, |state| {
+        let found = self.inspect(DiskOperation::Stat, path, |state| {
             let node = state.find(path)?;
             Ok(if state.dir(node).is_ok() { EntryKind::Directory } else { EntryKind::File })
         });
@@ -193,7 +196,7 @@ impl Disk for FaultyDisk {
     }
 
     fn read_dir(&self, path: &Path) -> Result<Vec<Entry>, DiskError> {
-        self.inspect("list", path, |state| {
+        self.inspect(DiskOperation::List, path, |state| {
             let names = &state.dir(state.find(path)?)?.seen;
             Ok(names
                 .iter()
@@ -207,11 +210,11 @@ impl Disk for FaultyDisk {
     }
 
     fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
-        self.change("rename", from, |state| state.rename(from, to))
+        self.change(DiskOperation::Rename, from, |state| state.rename(from, to))
     }
 
     fn rename_no_replace(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
-        self.change("rename", from, |state| match state.find(to) {
+        self.change(DiskOperation::Rename, from, |state| match state.find(to) {
             _ if state.refuses_no_replace => Err(io::ErrorKind::InvalidInput.into()),
             Ok(_) => Err(io::ErrorKind::AlreadyExists.into()),
             Err(_) => state.rename(from, to),
@@ -219,11 +222,11 @@ impl Disk for FaultyDisk {
     }
 
     fn hard_link(&self, original: &Path, link: &Path) -> Result<(), DiskError> {
-        self.change("link", link, |state| state.link(original, link))
+        self.change(DiskOperation::Link, link, |state| state.link(original, link))
     }
 
     fn remove_file(&self, path: &Path) -> Result<(), DiskError> {
-        self.change("remove", path, |state| {
+        self.change(DiskOperation::Remove, path, |state| {
             state.file(state.find(path)?)?;
             state.unlink(path)
         })
@@ -239,11 +242,11 @@ impl Disk for FaultyDisk {
                 self.remove_file(&child)?;
             }
         }
-        self.change("remove", path, |state| state.unlink(path))
+        self.change(DiskOperation::Remove, path, |state| state.unlink(path))
     }
 
     fn create_dir(&self, path: &Path) -> Result<(), DiskError> {
-        self.change("create", path, |state| {
+        self.change(DiskOperation::Create, path, |state| {
             state.create(path, Node::Dir(DirNode::default())).map(|_| ())
         })
     }
@@ -259,11 +262,11 @@ impl Disk for FaultyDisk {
     }
 
     fn set_permissions(&self, path: &Path, _mode: u32) -> Result<(), DiskError> {
-        self.change("set permissions of", path, |state| state.find(path).map(|_| ()))
+        self.change(DiskOperation::SetPermissions, path, |state| state.find(path).map(|_| ()))
     }
 
     fn is_writable(&self, path: &Path) -> bool {
-        self.inspect("stat", path, |state| state.find(path)).is_ok()
+        self.inspect(DiskOperation::Stat, path, |state| state.find(path)).is_ok()
     }
 
     fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {
@@ -289,7 +292,7 @@ impl Disk for FaultyDisk {
             PlannedResult::Off => Err(off()),
         });
         state.plan.random = random;
-        synced.map_err(|e| DiskError::new("sync", path, e))
+        synced.map_err(|e| DiskError::new(DiskOperation::Sync, path, e))
     }
 
     fn lock(&self, path: &Path, owner: &str) -> Result<LockAttempt, DiskError> {
@@ -301,14 +304,14 @@ impl Disk for FaultyDisk {
         // The real owner contains the PID and the host name. Their length would change the random
         // choices of a crash, so the same seed would not always produce the same run.
         let write = state.file_mut(node).map(|file| file.write(0, b"1234@sim"));
-        write.map_err(|e| DiskError::new("write", path, e))?;
+        write.map_err(|e| DiskError::new(DiskOperation::Write, path, e))?;
         state.locked.insert(path.to_owned());
         let (generation, path) = (state.generation, path.to_owned());
         Ok(LockAttempt::Held(Box::new(FaultyLock { state: self.state.clone(), generation, path })))
     }
 
     fn free_space_bytes(&self, path: &Path) -> Result<u64, DiskError> {
-        self.inspect("stat", path, |state| Ok(state.free_bytes))
+        self.inspect(DiskOperation::Stat, path, |state| Ok(state.free_bytes))
     }
 }
 
