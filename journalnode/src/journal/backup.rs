@@ -1,14 +1,11 @@
-//! Backup support in a journal: the archiver's last report, and the copy of the journal's files
-//! that is preserved before a restore.
+//! The archiver's last report about a journal.
 
-use std::path::PathBuf;
 use std::time::Duration;
 
 use hadoop_health::model::{ArchiverStatus, PartFailure};
-use journalnode_log::storage::StorageError;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
-use tracing::{debug, warn};
+use tracing::debug;
 
 use super::Journal;
 
@@ -85,14 +82,5 @@ impl Journal {
             reports.newest = reports.newest.take().or(stored);
         }
         self.backup.lock().newest.clone()
-    }
-
-    /// Hard-links the files of `current` into a sibling directory, and returns that directory.
-    pub(crate) async fn keep_copy(&self, restore_ms: u64) -> Result<PathBuf, StorageError> {
-        let _turn = self.turn().await;
-        let copy = self.options.blocking.run(|| self.files.keep_copy(restore_ms))?;
-        warn!(journal = %self.id, "a restore will replace the journal; the current files are \
-            preserved in {}", copy.display());
-        Ok(copy)
     }
 }

@@ -3,25 +3,18 @@
 //! Hadoop, until its content and the peers have confirmed the claim. See `docs/design/journal.md`
 //! for the safety argument.
 
-use std::fmt::Display;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use hadoop_process::tools::time::now_ms;
-use journalnode_log::engine::{self, Effect, ResumeState};
-use journalnode_log::storage::ExportedSegment;
-use journalnode_log::types::Epoch;
 use serde::{Deserialize, Serialize};
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 use tracing::{info, warn};
 
+use super::claim::SegmentClaim;
 use super::hand_over::saved_state::SavedState;
 use super::writer_watch::WriterConnection;
 use super::{ExportError, Journal, Owner};
-
-/// How long a batch waits for the peers' confirmation: half of the writer's default timeout.
-/// Without the confirmation, the writer excludes the node until the next roll.
-const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The state that a process leaves for the next process.
 #[derive(Debug, Serialize, Deserialize)]
@@ -37,24 +30,6 @@ pub(crate) struct WriterHandOver {
     connection: WriterConnection,
     is_resuming: bool,
     claim: Option<SavedState>,
-}
-
-/// The state in which the previous process says that it left the journal.
-#[derive(Clone, Debug)]
-pub(super) struct SegmentClaim {
-    memory: ResumeState,
-    segment: ExportedSegment,
-}
-
-impl SegmentClaim {
-    fn save(&self) -> SavedState {
-        SavedState::new(&self.memory, Some(&self.segment))
-    }
-
-    fn restore(saved: SavedState) -> Option<Self> {
-        let (memory, segment) = saved.restore();
-        Some(Self { memory, segment: segment? })
-    }
 }
 
 impl Journal {
@@ -114,11 +89,6 @@ impl Journal {
         }
     }
 
-    /// Returns the epoch of the segment that waits for the peers' confirmation.
-    pub(crate) fn claimed_epoch(&self) -> Option<Epoch> {
-        self.claim.borrow().as_ref().map(|claim| claim.memory.last_writer_epoch)
-    }
-
     /// Reopens the previous process's segment. The caller must have ruled out a higher epoch.
     pub async fn confirm_claim(&self) {
         let mut owner = self.turn().await;
@@ -131,34 +101,5 @@ impl Journal {
         self.claim.send_replace(None);
         self.publish_progress();
         info!(journal = %self.id, "resumed segment {} after a clean shutdown", segment.first);
-    }
-
-    /// Leaves the previous process's segment closed for good.
-    pub(crate) fn abandon_claim(&self, reason: impl Display) {
-        if let Some(claim) = self.claim.send_replace(None) {
-            info!(journal = %self.id, "not resuming segment {}: {reason}", claim.segment.first);
-        }
-    }
-
-    /// Abandons the claim if a NameNode's request has found the segment closed.
-    pub(super) fn abandon_claim_after(&self, effect: &Effect) {
-        use Effect::{Discard, NoteIpcSerial, PreUpgrade, PromiseEpoch};
-        let is_request =
-            matches!(effect, NoteIpcSerial(_) | PromiseEpoch(_) | PreUpgrade | Discard { .. });
-        if (is_request || effect.replaces_directory()) && self.claimed_epoch().is_some() {
-            self.abandon_claim(
-                "a NameNode's request arrived before the other JournalNodes confirmed it",
-            );
-        }
-    }
-
-    /// Delays a batch that would continue the claimed segment, until the claim is decided.
-    pub(crate) async fn await_claim(&self, batch: &engine::Journal) {
-        if self.claimed_epoch() == Some(batch.info.epoch)
-            && batch.first == self.state().highest_written.next()
-        {
-            let mut claim = self.claim.subscribe();
-            let _ = timeout(CONFIRMATION_TIMEOUT, claim.wait_for(Option::is_none)).await;
-        }
     }
 }

@@ -1,21 +1,16 @@
-use std::collections::VecDeque;
-use std::fmt::Debug;
-use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use journalnode_log::editlog::{Defect, Position};
+use journalnode_log::editlog::Defect;
 use journalnode_log::engine::cache::CachedEdits;
 use journalnode_log::engine::{
     self, Answer, CommitVerdict, EditsQuery, EditsSource, Failure, LastBatch, Refusal, ScanTarget,
     Tail, TailPeriod,
 };
 use journalnode_log::storage::StorageError;
-use journalnode_log::types::{JournalId, TxId};
-use parking_lot::{Mutex, MutexGuard};
+use journalnode_log::types::TxId;
 use tracing::{error, warn};
 
 use super::Journal;
-use super::history_event::HistoryEvent;
 
 /// Reads the newest transactions, using position hints to reduce disk reads.
 impl Journal {
@@ -75,19 +70,6 @@ impl Journal {
         Answer::Edits(read.edits)
     }
 
-    /// Returns the position to start reading at: the end of an earlier read, or a position from the
-    /// hints, whichever is closer.
-    fn start_position(&self, query: &EditsQuery) -> Option<Position> {
-        let first = query.segments.first()?.first;
-        let read = self.positions.nearest(first, query.since);
-        if read.is_some_and(|read| read.txid == query.since) {
-            return read;
-        }
-        let hint = self.hints.get().and_then(|hints| hints.position(&self.id, query.since));
-        let hint = hint.filter(|hint| hint.segment_first == first && hint.txid <= query.since);
-        hint.into_iter().chain(read).max_by_key(|position| position.txid)
-    }
-
     /// Finds the end of the intact part of a file. The index's checkpoint is not used, because a
     /// recovery that chose a damaged copy for its length could not download that copy. The result
     /// is cached only under the owner lock, because otherwise the file may change.
@@ -129,90 +111,5 @@ impl Journal {
     pub(crate) fn unconfirmed_batch(&self) -> Option<LastBatch> {
         let known = *self.commit_verdict();
         LastBatch::of(&self.state()).filter(|it| known != Some((*it, CommitVerdict::Committed)))
-    }
-
-    /// Returns whether the verdict is new.
-    pub(crate) fn record_verdict(&self, batch: LastBatch, verdict: CommitVerdict) -> bool {
-        self.commit_verdict().replace((batch, verdict)) != Some((batch, verdict))
-    }
-
-    /// Returns the batch that readers must not get.
-    fn withheld_batch(&self) -> Option<LastBatch> {
-        let (batch, verdict) = (*self.commit_verdict())?;
-        (verdict == CommitVerdict::Superseded).then_some(batch)
-    }
-
-    fn commit_verdict(&self) -> MutexGuard<'_, Option<(LastBatch, CommitVerdict)>> {
-        self.commit_verdict.lock()
-    }
-}
-
-/// The maximum number of cached read positions. Each client that tails the log from disk uses one.
-const MAX_POSITIONS: usize = 32;
-
-/// The positions at which recent reads from the files ended, newest last. A reader that continues
-/// from such a position does not have to read the segment from its start.
-#[derive(Debug, Default)]
-pub(super) struct Positions(Mutex<VecDeque<Position>>);
-
-impl Positions {
-    /// Caches the position of the next transaction to read.
-    pub(super) fn remember(&self, position: Position) {
-        let mut known = self.0.lock();
-        known.retain(|other| *other != position);
-        if known.len() >= MAX_POSITIONS {
-            known.pop_front();
-        }
-        known.push_back(position);
-    }
-
-    /// Returns the nearest known position at or before `txid` in the segment that starts with
-    /// `first`.
-    pub(super) fn nearest(&self, first: TxId, txid: TxId) -> Option<Position> {
-        let known = self.0.lock();
-        let here = |known: &&Position| known.segment_first == first && known.txid <= txid;
-        known.iter().filter(here).max_by_key(|known| known.txid).copied()
-    }
-}
-
-/// Holds the provider of position hints for a node. The cell is set once the provider is available.
-pub type HintsCell = OnceLock<Arc<dyn Hints>>;
-
-/// A provider of cached positions in segments, which let readers skip the start of a file. Hints
-/// are optional: a missing hint only slows down the read, and a wrong hint is detected when it is
-/// used.
-///
-/// The methods are called while requests are being served, so they should not do any I/O.
-pub trait Hints: Debug + Send + Sync {
-    /// Returns the latest known position at or before `txid` from which the segment can be read.
-    fn position(&self, journal: &JournalId, txid: TxId) -> Option<Position>;
-
-    /// Adds an event to the history of a journal. Never blocks.
-    fn record(&self, _event: HistoryEvent) {}
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn position(segment_first: i64, txid: i64) -> Position {
-        Position { segment_first: TxId(segment_first), offset: txid as u64 * 20, txid: TxId(txid) }
-    }
-
-    #[test]
-    fn finds_nearest_earlier_position_and_evicts_oldest() {
-        let positions = Positions::default();
-        assert_eq!(positions.nearest(TxId(1), TxId(9)), None);
-        for txid in [5, 9, 12] {
-            positions.remember(position(1, txid));
-        }
-        assert_eq!(positions.nearest(TxId(1), TxId(11)), Some(position(1, 9)));
-        assert_eq!(positions.nearest(TxId(1), TxId(9)), Some(position(1, 9)));
-        assert_eq!(positions.nearest(TxId(1), TxId(4)), None);
-        assert_eq!(positions.nearest(TxId(2), TxId(11)), None);
-        for txid in 0..MAX_POSITIONS as i64 {
-            positions.remember(position(100, 100 + txid));
-        }
-        assert_eq!(positions.nearest(TxId(1), TxId(11)), None);
     }
 }

@@ -1,18 +1,19 @@
 use std::fmt::Display;
-use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
-use std::time::{Duration, SystemTime};
+use std::sync::atomic::Ordering::{Relaxed, SeqCst};
+use std::time::Duration;
 
 use hadoop_process::plural::counted;
 use hadoop_process::task;
-use journalnode_log::engine::{self, Decision, Effect, Failure, Format};
+use journalnode_log::engine::{Decision, Effect, Failure};
 use journalnode_log::storage::StorageError;
 use journalnode_log::types::{Epoch, SegmentFile};
-use tokio::time::{Instant, sleep};
+use tokio::sync::MutexGuard;
+use tokio::time::{sleep, timeout};
 use tracing::{error, warn};
 
-use super::{Journal, Owner, fault};
+use super::directory_watch::DirectoryWatch;
+use super::{Blocking, Journal, Owner, fault};
 
 /// The name under which a failure to check the directory is reported.
 const PART: &str = "the directory watch";
@@ -21,53 +22,10 @@ const PART: &str = "the directory watch";
 /// Hadoop's JournalNode reads the files for most requests. This implementation rereads them for a
 /// request only if the directory's timestamp has changed.
 impl Journal {
-    /// Whether `current/` or `paxos/` changed since this journal last read it.
-    ///
-    /// While a segment is open, `paxos/` is not checked, which saves a system call per batch. A
-    /// writer starts a segment only after a majority has finalized the recovered segment, so the
-    /// records in `paxos/` are obsolete by then.
-    pub(super) fn was_changed(&self) -> bool {
-        let known = *self.known_changes.lock();
-        let is_writing = self.state().open.is_some();
-        if is_writing { self.files.changed_at() != known[0] } else { self.files.changes() != known }
-    }
-
     /// Picks up external changes now, so that the status describes the current directory. Errors
     /// are ignored, so the status may remain outdated if the directory cannot be read.
     pub(crate) async fn detect_changes(&self) {
         let _ = self.read(|_, _| Decision::nothing()).await;
-    }
-
-    /// Formats the journal. If an operator has emptied the directory, `force` is not required, even
-    /// if this process has since recreated the deleted files.
-    pub(crate) async fn format(&self, by: SocketAddr, request: Format) -> Result<(), Failure> {
-        if let Some(refusal) = self.creation_refusal() {
-            return Err(refusal.into());
-        }
-        let asked = std::time::Instant::now();
-        let mut owner = self.turn().await;
-        self.note_turn(Some(by), asked.elapsed(), asked);
-        self.refresh(&mut owner).await?;
-        let is_wiped = match &*owner {
-            Owner::Serving(storage) => self
-                .options
-                .blocking
-                .run(|| storage.has_only_restored_files() || storage.is_moved_away()),
-            _ => false,
-        };
-        let request = Format { force: request.force || is_wiped, ..request };
-        self.act(&mut owner, Some(by), |state, _| engine::format(state, &request)).await
-    }
-
-    /// Records the current timestamps of `current/` and `paxos/`, so that the changes made so far
-    /// are not mistaken for external changes.
-    pub(super) fn note_change(&self) {
-        self.note_changes(self.files.changes());
-    }
-
-    fn note_changes(&self, changes: [Option<SystemTime>; 2]) {
-        *self.known_changes.lock() = changes;
-        self.directory_watch.request_check();
     }
 
     /// Recreates files that another program deleted, provided that the directory was not changed in
@@ -209,58 +167,75 @@ impl Journal {
     }
 }
 
-/// The maximum number of files deleted while the owner lock is held, which may delay edits. The
-/// first deletion may have to wait for a sync of edits; the remaining deletions then cost almost
-/// nothing.
-const FILES_PER_ROUND: usize = 20;
+/// The time between recording a timestamp and checking the files. It must exceed one tick of the
+/// file system's clock, which is a whole second on some file systems.
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
-const MAX_ROUND_DURATION: Duration = Duration::from_millis(50);
-
-/// The pause after a round of deletions, as a multiple of the round's duration. The pause leaves
-/// the disk free for writing edits, even if three nodes share the disk.
-const PAUSE_FACTOR: u32 = 10;
-
-const MIN_PAUSE: Duration = Duration::from_millis(10);
+/// How long a reader waits for the owner lock in order to pick up an external change.
+const READER_LOCK_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Journal {
-    /// Starts a background task that deletes the segments left by a purge, unless that task is
-    /// already running.
-    pub fn delete_purged(self: &Arc<Self>) {
-        if !self.is_deleting.swap(true, Relaxed) {
-            task::spawn(Arc::clone(self).delete_in_rounds());
+    /// Acquires the owner lock for a reader that has seen a new timestamp. Returns `None` if the
+    /// journal's own change explains the timestamp, or if the lock holder is stuck.
+    pub(super) async fn lock_for_reader(&self) -> Option<MutexGuard<'_, Owner>> {
+        match self.owner.try_lock() {
+            Ok(owner) => Some(owner),
+            Err(_) if self.directory_watch.is_changing.load(SeqCst) => None,
+            Err(_) => timeout(READER_LOCK_TIMEOUT, self.owner.lock()).await.ok(),
         }
     }
 
-    async fn delete_in_rounds(self: Arc<Self>) {
-        loop {
-            let mut owner = self.turn().await;
-            let started = Instant::now();
-            if !self.delete_some(&mut owner, started + MAX_ROUND_DURATION) {
-                // The owner lock is still held, so the next purge sees the cleared flag and starts
-                // a new task.
-                self.is_deleting.store(false, Relaxed);
-                return;
+    /// Starts the background checks, unless they are running or the disk is simulated. The task
+    /// exits when the journal is dropped.
+    pub(crate) fn watch_directory(self: &Arc<Self>) {
+        let DirectoryWatch { is_started, check_requests, .. } = &self.directory_watch;
+        if self.options.blocking == Blocking::Inline || is_started.swap(true, Relaxed) {
+            return;
+        }
+        let (journal, mut requests) = (Arc::downgrade(self), check_requests.subscribe());
+        requests.mark_changed();
+        task::spawn(async move {
+            while requests.changed().await.is_ok() {
+                sleep(CHECK_INTERVAL).await;
+                let Some(journal) = journal.upgrade() else { return };
+                if journal.check_directory().await.is_err() {
+                    requests.mark_changed();
+                }
             }
-            drop(owner);
-            sleep((started.elapsed() * PAUSE_FACTOR).max(MIN_PAUSE)).await;
-        }
+        });
     }
 
-    /// Deletes a few purged segments, stopping at `until`. Returns whether more segments may
-    /// remain.
-    fn delete_some(&self, owner: &mut Owner, until: Instant) -> bool {
-        let Owner::Serving(storage) = owner else { return false };
-        let _running = self.waiting.in_flight.begin("deleting a purged segment");
-        let was_up_to_date = !self.was_changed();
-        let _change = was_up_to_date.then(|| self.directory_watch.begin_own_change());
-        let is_listed = |file: SegmentFile| self.state().segments.contains(&file);
-        let is_unfinished = self.options.blocking.run(|| {
-            let mut turn = (0..FILES_PER_ROUND).take_while(|_| Instant::now() < until);
-            turn.all(|_| storage.delete_purged(is_listed))
+    /// Compares the directory with the state. The directory is listed without the owner lock.
+    async fn check_directory(&self) -> Result<(), Failure> {
+        let version = {
+            let mut owner = self.owner.lock().await;
+            if !self.restore_deleted(&mut owner)? {
+                self.directory_watch.request_check();
+                return Ok(());
+            }
+            // Purged segments would be mistaken for added files. Their deletion requests a check.
+            if !matches!(&*owner, Owner::Serving(storage) if !storage.has_purged_segments()) {
+                return Ok(());
+            }
+            self.segments_version()
+        };
+        let is_different = self.options.blocking.run(|| {
+            self.files.contents().is_ok_and(|(info, segments)| {
+                let state = self.state();
+                info != state.info || segments != *state.segments
+            })
         });
-        if was_up_to_date {
-            self.note_change();
+        if !is_different {
+            return Ok(());
         }
-        is_unfinished
+        let mut owner = self.owner.lock().await;
+        // If the journal changed its segments during the listing, another check follows.
+        if self.segments_version() == version
+            && matches!(*owner, Owner::Serving(_))
+            && self.restore_deleted(&mut owner)?
+        {
+            self.reread(&mut owner).await?;
+        }
+        Ok(())
     }
 }

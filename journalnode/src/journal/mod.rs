@@ -4,18 +4,21 @@
 
 mod backup;
 mod catch_up;
+mod claim;
 mod clean_shutdown;
 mod creation;
 mod directory_watch;
 mod edits;
 mod events;
 mod external_changes;
-mod generation;
 mod hand_over;
 pub(crate) mod history_event;
-mod peer_commit;
+mod maintenance;
+mod owner;
+mod peer_reports;
+mod positions;
+mod shared_state;
 mod status;
-mod waiting;
 mod writer;
 mod writer_watch;
 
@@ -28,40 +31,41 @@ use std::time::{Duration, Instant, SystemTime};
 
 use backup::BackupReports;
 use catch_up::CatchUpSignals;
-use clean_shutdown::SegmentClaim;
+use claim::SegmentClaim;
 use directory_watch::DirectoryWatch;
-use edits::Positions;
 use hadoop_health::model::FailedParts;
 use journalnode_client::fetch::SegmentFetcher;
 use journalnode_log::engine::cache::EditsCache;
 use journalnode_log::engine::{
     self, Answer, CommitVerdict, Contents, Decision, Effect, Facts, Failure, Fault, LastBatch,
-    Outcome, Query, SegmentFault, State,
+    Outcome, Query, State,
 };
 use journalnode_log::storage::disk::{Disk, HeldLock};
 use journalnode_log::storage::{
-    AppendFault, JournalFiles, JournalStorage, OpenedSegment, StorageError, StorageOptions,
+    JournalFiles, JournalStorage, OpenedSegment, StorageError, StorageOptions,
 };
 use journalnode_log::types::{JournalId, SegmentFile, TxId};
+use owner::{Owner, Waiting};
 use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
-use peer_commit::PeerCommit;
+use peer_reports::PeerCommit;
+use positions::Positions;
 use tokio::sync::{Mutex, MutexGuard, watch};
 use tracing::error;
-use waiting::Waiting;
 use writer_watch::WriterWatch;
 
 use crate::metrics::{JournalMetrics, ScrubMetrics};
 
+pub(crate) use catch_up::Generation;
 pub(crate) use clean_shutdown::WriterHandOver;
-pub use edits::{Hints, HintsCell};
-pub(crate) use generation::Generation;
 pub(crate) use hand_over::saved_state::SavedState;
 pub use hand_over::{ExportError, ExportedJournal, FrozenJournal};
 pub use journalnode_log::storage::disk::Blocking;
+pub(crate) use owner::DiskTurns;
+pub use owner::Running;
+pub use positions::{Hints, HintsCell};
+pub use shared_state::Progress;
 pub(crate) use status::JournalSummary;
-pub use status::{JournalStatus, Progress, RejoinProgress};
-pub(crate) use waiting::DiskTurns;
-pub use waiting::Running;
+pub use status::{JournalStatus, RejoinProgress};
 pub use writer::{WriterRelation, WriterSigns};
 pub use writer_watch::Writer;
 
@@ -107,17 +111,6 @@ pub struct Journal {
     hints: Arc<HintsCell>,
     positions: Positions,
     progress: watch::Sender<Progress>,
-}
-
-/// The state of the journal's directory, as protected by the owner lock.
-#[derive(Debug)]
-enum Owner {
-    /// The directory is open for changes.
-    Serving(Box<JournalStorage>),
-    /// The directory must be read or reread.
-    Unread,
-    /// The journal is closed because the process is shutting down.
-    Closed,
 }
 
 /// The options shared by all journals of a node.
@@ -477,24 +470,6 @@ impl Journal {
         self.isolate_failure(&reason, error);
         self.publish_progress();
         fault(error).into()
-    }
-
-    fn isolate_failure(&self, reason: &str, error: &StorageError) {
-        let mut state = self.state_mut();
-        match error.append_fault() {
-            Some(AppendFault { tail_restored, still_open, .. }) => {
-                state.segment_failed(reason, SegmentFault { tail_restored, still_open });
-            }
-            None => {
-                if error.is_sync_failure() {
-                    state.out_of_service = Some(reason.to_owned());
-                }
-                // The directory may have changed before the failure, so list it again.
-                if let Ok(segments) = self.files.segments() {
-                    state.relist(segments.into());
-                }
-            }
-        }
     }
 
     fn state(&self) -> RwLockReadGuard<'_, State> {

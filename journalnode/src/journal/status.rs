@@ -8,7 +8,6 @@ use journalnode_log::storage::PREALLOCATION_BYTES;
 use journalnode_log::storage::disk::{Disk, RealDisk};
 use journalnode_log::types::{Epoch, JournalId, SegmentFile, StorageInfo, TxId};
 use rustix::fs::statvfs;
-use tokio::sync::watch;
 
 use super::{Blocking, Journal, Running, Writer, WriterRelation};
 use crate::metrics::ScrubMetrics;
@@ -125,51 +124,6 @@ impl JournalStatus {
     /// Whether the journal is formatted.
     pub fn is_formatted(&self) -> bool {
         self.info.is_some()
-    }
-}
-
-/// The last written and last committed transactions of a journal.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Progress {
-    /// The last transaction that readers may see. 0 in an empty journal.
-    pub highest_written: TxId,
-    /// The last readable transaction that is known to be committed, if any.
-    pub committed: Option<TxId>,
-}
-
-impl Progress {
-    fn from_state(state: &State) -> Self {
-        Self { highest_written: state.highest_written, committed: state.committed_and_served() }
-    }
-}
-
-impl Default for Progress {
-    fn default() -> Self {
-        Self { highest_written: TxId(0), committed: None }
-    }
-}
-
-impl Journal {
-    /// Subscribes to the journal's progress. Changes are published once they are durable, and
-    /// consecutive changes may be merged.
-    pub fn progress(&self) -> watch::Receiver<Progress> {
-        // Subscribe before reading the state, so that no later commit is missed.
-        let listener = self.progress.subscribe();
-        self.publish_progress();
-        listener
-    }
-
-    /// Publishes the progress of the journal to its subscribers, if any. The state must not be
-    /// locked.
-    pub(super) fn publish_progress(&self) {
-        if self.progress.receiver_count() == 0 {
-            return;
-        }
-        // Read the state inside the closure, so that an older value never replaces a newer one.
-        self.progress.send_if_modified(|published| {
-            let now = Progress::from_state(&self.state());
-            std::mem::replace(published, now) != now
-        });
     }
 }
 

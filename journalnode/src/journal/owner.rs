@@ -2,8 +2,20 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
+use journalnode_log::storage::JournalStorage;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Semaphore, SemaphorePermit};
+
+/// The state of the journal's directory, as protected by the owner lock.
+#[derive(Debug)]
+pub(super) enum Owner {
+    /// The directory is open for changes.
+    Serving(Box<JournalStorage>),
+    /// The directory must be read or reread.
+    Unread,
+    /// The journal is closed because the process is shutting down.
+    Closed,
+}
 
 /// Tracks a journal's pending work: the disk operation in progress, and the requests that are
 /// queued for the owner lock.

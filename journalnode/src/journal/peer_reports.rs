@@ -4,8 +4,9 @@
 //! cannot know that, but it can report the peers' committed transaction in a recovery. A writer
 //! then fails instead of choosing a log that lacks committed edits. See `docs/design/journal.md`.
 
-use journalnode_log::engine::Effect;
+use journalnode_log::engine::{CommitVerdict, Effect, LastBatch};
 use journalnode_log::types::TxId;
+use parking_lot::MutexGuard;
 
 use super::Journal;
 
@@ -62,6 +63,23 @@ impl Journal {
     /// Returns the transaction that a recovery with this node must reach, according to the peers.
     pub(crate) fn peer_commit(&self) -> Option<TxId> {
         self.peer_commit.lock().txid()
+    }
+}
+
+impl Journal {
+    /// Returns whether the verdict is new.
+    pub(crate) fn record_verdict(&self, batch: LastBatch, verdict: CommitVerdict) -> bool {
+        self.commit_verdict().replace((batch, verdict)) != Some((batch, verdict))
+    }
+
+    /// Returns the batch that readers must not get.
+    pub(super) fn withheld_batch(&self) -> Option<LastBatch> {
+        let (batch, verdict) = (*self.commit_verdict())?;
+        (verdict == CommitVerdict::Superseded).then_some(batch)
+    }
+
+    pub(super) fn commit_verdict(&self) -> MutexGuard<'_, Option<(LastBatch, CommitVerdict)>> {
+        self.commit_verdict.lock()
     }
 }
 
