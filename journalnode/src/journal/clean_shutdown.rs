@@ -3,7 +3,6 @@
 //! Hadoop, until its content and the peers have confirmed the claim. See `docs/design/journal.md`
 //! for the safety argument.
 
-use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use hadoop_process::tools::time::now_ms;
@@ -41,9 +40,9 @@ impl Journal {
         let has_abandoned_call = self.writer_watch().has_pending_request();
         let mut frozen = self.freeze().await;
         let claim = match frozen.settle() {
-            _ if has_abandoned_call || self.out_of_step.load(Relaxed) => None,
+            _ if has_abandoned_call || self.writer.is_excluded() => None,
             Ok(Some((memory, Some(segment)))) => Some(SegmentClaim { memory, segment }),
-            Ok(Some((_, None))) => self.claim.send_replace(None),
+            Ok(Some((_, None))) => self.writer.claim.replace(None),
             // A failure has been logged, and only means that the next process needs a new segment.
             Ok(None) | Err(_) => None,
         };
@@ -63,17 +62,17 @@ impl Journal {
     /// Takes up the previous process's claim, if the journal that has just been loaded matches it.
     pub(super) fn begin_resumption(&self, note: ShutdownNote) {
         let Some(claim) = SegmentClaim::restore(note.state) else { return };
-        let checked = self.state().check_resumable(&claim.memory);
+        let checked = self.state.read().check_resumable(&claim.memory);
         self.writer_watch().begin_resumption(note.connection, Instant::now(), now_ms());
-        self.claim.send_replace(Some(claim));
+        self.writer.claim.replace(Some(claim));
         if let Err(mismatch) = checked {
-            self.abandon_claim(mismatch);
+            self.writer.claim.abandon(mismatch);
         }
     }
 
     /// Returns what a hand-over passes on about the writer. The journal must be frozen.
     pub(crate) fn export_writer(&self) -> WriterHandOver {
-        let claim = self.claim.borrow().as_ref().map(SegmentClaim::save);
+        let claim = self.writer.claim.get().as_ref().map(SegmentClaim::save);
         let watch = self.writer_watch();
         // The connections to this process are handed over, so they do not become stale.
         let connection = watch.export_connection(Duration::ZERO, Instant::now(), now_ms());
@@ -81,7 +80,7 @@ impl Journal {
     }
 
     pub(crate) fn import_writer(&self, passed: WriterHandOver) {
-        self.claim.send_replace(passed.claim.and_then(SegmentClaim::restore));
+        self.writer.claim.replace(passed.claim.and_then(SegmentClaim::restore));
         let mut watch = self.writer_watch();
         watch.begin_resumption(passed.connection, Instant::now(), now_ms());
         if !passed.is_resuming {
@@ -91,15 +90,15 @@ impl Journal {
 
     /// Reopens the previous process's segment. The caller must have ruled out a higher epoch.
     pub async fn confirm_claim(&self) {
-        let mut owner = self.turn().await;
+        let mut owner = self.owner.turn().await;
         let Owner::Serving(storage) = &mut *owner else { return };
-        let Some(SegmentClaim { memory, segment }) = self.claim.borrow().clone() else { return };
-        let accept = || self.state_mut().resume_after_restart(&memory).map_err(ExportError::from);
+        let Some(SegmentClaim { memory, segment }) = self.writer.claim.get() else { return };
+        let accept = || self.state.write().resume_after_restart(&memory).map_err(ExportError::from);
         if let Err(error) = self.options.blocking.run(|| storage.reopen_segment(&segment, accept)) {
-            return self.abandon_claim(error);
+            return self.writer.claim.abandon(error);
         }
-        self.claim.send_replace(None);
-        self.publish_progress();
+        self.writer.claim.replace(None);
+        self.state.publish_progress();
         info!(journal = %self.id, "resumed segment {} after a clean shutdown", segment.first);
     }
 }

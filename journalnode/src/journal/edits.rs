@@ -19,7 +19,7 @@ impl Journal {
     /// files.
     pub async fn edits_from(&self, since: TxId, max_txns: u32) -> Result<CachedEdits, Failure> {
         let pace = TailPeriod(self.options.tail_period);
-        let withheld = self.withheld_batch();
+        let withheld = self.peers.withheld_batch();
         let answer = self
             .read(|state, facts| {
                 engine::journaled_edits(state, facts, since, max_txns, pace, withheld)
@@ -41,7 +41,7 @@ impl Journal {
     }
 
     fn count_edits(&self, answer: &Result<(CachedEdits, EditsSource), Failure>) {
-        let metrics = &self.metrics;
+        let metrics = &self.events.metrics;
         match answer {
             Ok((_, EditsSource::Nowhere)) => metrics.empty_response(),
             Ok((edits, source)) => {
@@ -59,9 +59,9 @@ impl Journal {
     /// Reads the edits that the engine requests. A read error is logged rather than returned, so
     /// the client is told only that the edits are not available on this node.
     pub(super) fn read_edits(&self, query: &EditsQuery) -> Answer {
-        let read = self.files.read_edits(query, self.start_position(query));
+        let read = self.files.read_edits(query, self.positions.start_of(query));
         if let Some(next) = read.next {
-            self.positions.remember(next);
+            self.positions.recent.remember(next);
         }
         if let Some(flaw) = read.flaw {
             let txid = query.since.0;
@@ -77,7 +77,7 @@ impl Journal {
         let ScanTarget::Segment(file) = target else {
             return Ok(self.files.scan(target)?.whole_tail());
         };
-        let committed = self.state().committed_txid;
+        let committed = self.state.read().committed_txid;
         let survey = self.files.survey(file, committed)?;
         if !is_owner {
             return Ok(survey.intact);
@@ -95,21 +95,19 @@ impl Journal {
                 {first_bad}. Unless this host has just crashed, check the disk for errors"),
             None => {}
         }
-        self.state_mut().remember_survey(file, survey);
+        self.state.write().remember_survey(file, survey);
         Ok(survey.intact)
     }
 
     /// Returns how long the response to `prepareRecovery` for a segment must wait.
     pub(crate) fn recovery_delay(&self, first: TxId) -> Option<Duration> {
-        engine::recovery_delay(&self.state(), first)
+        engine::recovery_delay(&self.state.read(), first)
     }
-}
 
-/// Tracks whether the last batch is committed.
-impl Journal {
     /// Returns the last batch, unless a majority is known to have it.
     pub(crate) fn unconfirmed_batch(&self) -> Option<LastBatch> {
-        let known = *self.commit_verdict();
-        LastBatch::of(&self.state()).filter(|it| known != Some((*it, CommitVerdict::Committed)))
+        let known = self.peers.verdict();
+        LastBatch::of(&self.state.read())
+            .filter(|it| known != Some((*it, CommitVerdict::Committed)))
     }
 }

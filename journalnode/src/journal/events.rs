@@ -1,21 +1,60 @@
+//! Reports what happens to a journal: in the metrics, in the log and in the history.
+
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use hadoop_process::plural::counted;
 use journalnode_log::engine::{Effect, Outcome, Rejoin, SegmentDamage};
-use journalnode_log::types::SegmentFile;
+use journalnode_log::storage::JournalFiles;
+use journalnode_log::types::{JournalId, SegmentFile};
 use tracing::field::display;
 use tracing::{error, info, warn};
 
-use super::Journal;
 use super::history_event::{HistoryEvent, HistoryKind};
+use super::positions::HintsCell;
+use super::shared_state::SharedState;
+use crate::metrics::JournalMetrics;
 
 /// A sync that takes longer than this is logged. The writer times out after 20 seconds.
 const SLOW_SYNC_THRESHOLD: Duration = Duration::from_secs(1);
 
-/// Counts and logs effects that became durable.
-impl Journal {
-    pub(super) fn count(&self, effect: &Effect, outcome: &Outcome) {
+/// Records the events of one journal.
+#[derive(Debug)]
+pub(super) struct EventRecorder {
+    id: JournalId,
+    files: JournalFiles,
+    /// The free space below which a new segment causes a warning, in bytes.
+    reserve_bytes: u64,
+    hints: Arc<HintsCell>,
+    pub(super) metrics: JournalMetrics,
+}
+
+impl EventRecorder {
+    pub(super) fn new(
+        id: JournalId,
+        files: JournalFiles,
+        reserve_bytes: u64,
+        hints: Arc<HintsCell>,
+    ) -> Self {
+        Self { id, files, reserve_bytes, hints, metrics: JournalMetrics::default() }
+    }
+
+    /// Records an effect that became durable. The effect must not be committed to `state` yet,
+    /// because the commit removes an aborted segment from the state.
+    pub(super) fn record_effect(
+        &self,
+        effect: &Effect,
+        outcome: &Outcome,
+        by: Option<SocketAddr>,
+        state: &SharedState,
+    ) {
+        self.count(effect, outcome);
+        self.log(effect, by);
+        self.record_history(effect, by, state);
+    }
+
+    fn count(&self, effect: &Effect, outcome: &Outcome) {
         let (Effect::Append { first, last, records, sync }, Outcome::Synced(took)) =
             (effect, outcome)
         else {
@@ -32,7 +71,7 @@ impl Journal {
 
     /// Logs an effect, unless it occurs too often to be worth logging. `by` is the caller's
     /// address.
-    pub(super) fn note(&self, effect: &Effect, by: Option<SocketAddr>) {
+    fn log(&self, effect: &Effect, by: Option<SocketAddr>) {
         let (journal, peer) = (&self.id, by.map(display));
         match effect {
             Effect::PromiseEpoch(epoch) => info!(%journal, epoch = epoch.0, peer, "promised epoch"),
@@ -85,7 +124,7 @@ impl Journal {
 
     fn warn_about_low_space(&self) {
         if let Ok(free_bytes) = self.files.free_space_bytes()
-            && free_bytes < self.options.reserve_bytes
+            && free_bytes < self.reserve_bytes
         {
             warn!(journal = %self.id, "only {} MiB are free in {}, which is less than \
                 dfs.journalnode.free-space.reserve.bytes. Free some disk space before writes fail",
@@ -105,17 +144,14 @@ impl Journal {
             "damaged segment {}: {}; the segment is still being served",
             path.display(), damage.what);
     }
-}
 
-/// Records durable effects in the journal's history. The history is written asynchronously.
-impl Journal {
-    pub(super) fn record_history(&self, effect: &Effect, by: Option<SocketAddr>) {
+    fn record_history(&self, effect: &Effect, by: Option<SocketAddr>, state: &SharedState) {
         if self.hints.get().is_none() {
             return;
         }
         let what = match effect {
             Effect::AbortSegment => {
-                let open = self.state().open;
+                let open = state.read().open;
                 open.map(|open| HistoryKind::SegmentLeft { first: open.first })
             }
             effect => kind_of(effect),
@@ -125,6 +161,7 @@ impl Journal {
         }
     }
 
+    /// Adds an event to the journal's history, which is written asynchronously.
     pub(super) fn record_event(&self, what: HistoryKind, by: Option<SocketAddr>) {
         let Some(history) = self.hints.get() else { return };
         let (at, journal) = (SystemTime::now(), self.id.clone());

@@ -1,6 +1,5 @@
 use std::fmt::Display;
 use std::sync::Arc;
-use std::sync::atomic::Ordering::{Relaxed, SeqCst};
 use std::time::Duration;
 
 use hadoop_process::plural::counted;
@@ -12,7 +11,6 @@ use tokio::sync::MutexGuard;
 use tokio::time::{sleep, timeout};
 use tracing::{error, warn};
 
-use super::directory_watch::DirectoryWatch;
 use super::{Blocking, Journal, Owner, fault};
 
 /// The name under which a failure to check the directory is reported.
@@ -44,10 +42,10 @@ impl Journal {
     fn recreate_files(&self, owner: &mut Owner) -> Result<bool, Failure> {
         let Owner::Serving(storage) = owner else { return Ok(true) };
         let (newest, committed) = {
-            let state = self.state();
+            let state = self.state.read();
             (state.segments.iter().next_back().copied(), state.committed_txid)
         };
-        let _running = self.waiting.in_flight.begin("reading the journal directory");
+        let _running = self.owner.begin("reading the journal directory");
         let directory = self.files.root().display();
         match self.options.blocking.run(|| storage.restore_deleted(newest, committed)) {
             Ok(_) if self.options.blocking.run(|| storage.is_moved_away()) => {
@@ -83,7 +81,8 @@ impl Journal {
 
     fn report_inaccessible(&self, cause: &dyn Display) {
         self.failed_parts.set(PART, cause);
-        if let Some(unreported) = self.waiting.not_restored.report(std::time::Instant::now()) {
+        if let Some(unreported) = self.directory_watch.failure_log.report(std::time::Instant::now())
+        {
             error!(journal = %self.id, untold = unreported, "cannot check or recreate the files in \
                 {}/current: {cause}. Correct this before the next edit log roll",
                 self.files.root().display());
@@ -93,7 +92,7 @@ impl Journal {
     /// Picks up external changes. If VERSION has changed or the open segment is missing, the
     /// journal is reloaded from scratch.
     pub(super) async fn reread_if_changed(&self, owner: &mut Owner) -> Result<(), Failure> {
-        if !matches!(owner, Owner::Serving(_)) || !self.was_changed() {
+        if !matches!(owner, Owner::Serving(_)) || !self.directory_watch.was_changed(&self.state) {
             return Ok(());
         }
         let changes = self.files.changes();
@@ -104,13 +103,13 @@ impl Journal {
         }
         self.reread(owner).await?;
         // Readers trust the state as soon as the timestamps match, so the timestamps come last.
-        self.note_changes(changes);
+        self.directory_watch.note_changes(changes);
         Ok(())
     }
 
     /// Updates the state from the directory, regardless of the directory's timestamp.
     pub(super) async fn reread(&self, owner: &mut Owner) -> Result<(), Failure> {
-        let running = self.waiting.in_flight.begin("reading the journal directory");
+        let running = self.owner.begin("reading the journal directory");
         let found = self.options.blocking.run(|| self.files.contents());
         drop(running);
         // A copy that has replaced the open segment during the listing must get the latest edits.
@@ -127,7 +126,7 @@ impl Journal {
             }
         };
         let (before, promised, open) = {
-            let state = self.state();
+            let state = self.state.read();
             if info == state.info && segments == *state.segments && !is_replaced {
                 return Ok(());
             }
@@ -140,7 +139,7 @@ impl Journal {
         let can_keep_writing =
             open.is_none_or(|open| segments.contains(&SegmentFile::in_progress(open.first)));
         if info == before && can_keep_writing && !is_replaced {
-            self.state_mut().relist(segments.into());
+            self.state.write().relist(segments.into());
             return Ok(());
         }
         if info.is_none() {
@@ -179,20 +178,20 @@ impl Journal {
     /// journal's own change explains the timestamp, or if the lock holder is stuck.
     pub(super) async fn lock_for_reader(&self) -> Option<MutexGuard<'_, Owner>> {
         match self.owner.try_lock() {
-            Ok(owner) => Some(owner),
-            Err(_) if self.directory_watch.is_changing.load(SeqCst) => None,
-            Err(_) => timeout(READER_LOCK_TIMEOUT, self.owner.lock()).await.ok(),
+            Some(owner) => Some(owner),
+            None if self.directory_watch.is_own_change_running() => None,
+            None => timeout(READER_LOCK_TIMEOUT, self.owner.lock()).await.ok(),
         }
     }
 
     /// Starts the background checks, unless they are running or the disk is simulated. The task
     /// exits when the journal is dropped.
     pub(crate) fn watch_directory(self: &Arc<Self>) {
-        let DirectoryWatch { is_started, check_requests, .. } = &self.directory_watch;
-        if self.options.blocking == Blocking::Inline || is_started.swap(true, Relaxed) {
+        if self.options.blocking == Blocking::Inline {
             return;
         }
-        let (journal, mut requests) = (Arc::downgrade(self), check_requests.subscribe());
+        let Some(mut requests) = self.directory_watch.take_check_requests() else { return };
+        let journal = Arc::downgrade(self);
         requests.mark_changed();
         task::spawn(async move {
             while requests.changed().await.is_ok() {
@@ -221,7 +220,7 @@ impl Journal {
         };
         let is_different = self.options.blocking.run(|| {
             self.files.contents().is_ok_and(|(info, segments)| {
-                let state = self.state();
+                let state = self.state.read();
                 info != state.info || segments != *state.segments
             })
         });

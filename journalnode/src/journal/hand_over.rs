@@ -4,7 +4,6 @@ use std::io;
 use std::os::fd::OwnedFd;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
 
 use journalnode_client::fetch::SegmentFetcher;
 use journalnode_log::engine::cache::EditsCache;
@@ -14,7 +13,6 @@ use journalnode_log::storage::{ExportedSegment, JournalStorage, StorageError};
 use journalnode_log::types::JournalId;
 use thiserror::Error;
 use tokio::sync::MutexGuard;
-use tokio::time::Instant;
 use tracing::{error, info, warn};
 
 use super::{HintsCell, Journal, JournalOptions, Owner};
@@ -81,12 +79,11 @@ impl Journal {
             return Err(Mismatch("the open segment").into());
         }
         let mut journal = Self::unread(id, directory, disk, fetcher, options, hints);
-        journal.state_mut().replace_with(state);
+        journal.state.write().replace_with(state);
         *journal.owner.get_mut() = Owner::Serving(Box::new(storage));
-        journal.out_of_step.store(passed.out_of_step, Relaxed);
-        journal.writer_watch().resume(passed.left_whole, Instant::now());
-        journal.note_change();
-        journal.publish_progress();
+        journal.writer.resume(passed.out_of_step, passed.left_whole);
+        journal.directory_watch.note_change();
+        journal.state.publish_progress();
         Ok(journal)
     }
 
@@ -115,7 +112,7 @@ impl FrozenJournal<'_> {
             directory: self.journal.files.root().to_owned(),
             segment,
             memory,
-            out_of_step: self.journal.out_of_step.load(Relaxed),
+            out_of_step: self.journal.writer.is_excluded(),
             left_whole: self.journal.writer_watch().left_whole(),
             lock,
         }))
@@ -135,9 +132,9 @@ impl FrozenJournal<'_> {
             Err(failure) => return Err(self.failed(failure)),
         };
         if place.is_some() {
-            self.journal.state_mut().note_settled();
+            self.journal.state.write().note_settled();
         }
-        let Some(memory) = self.journal.state().memory() else { return Ok(None) };
+        let Some(memory) = self.journal.state.read().memory() else { return Ok(None) };
         if memory.open.is_some() != place.is_some() {
             return Err(Mismatch("the open segment").into());
         }
@@ -159,11 +156,9 @@ impl FrozenJournal<'_> {
     }
 
     fn failed(&self, failure: StorageError) -> ExportError {
-        let reason = failure.to_string();
         error!(journal = %self.journal.id, "cannot sync the journal to disk for the next process: \
-            {reason}");
-        self.journal.isolate_failure(&reason, &failure);
-        self.journal.publish_progress();
+            {failure}");
+        self.journal.state.isolate_failure(&failure, &self.journal.files);
         failure.into()
     }
 }

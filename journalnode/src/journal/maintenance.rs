@@ -23,11 +23,11 @@ impl Journal {
     /// Formats the journal. If an operator has emptied the directory, `force` is not required, even
     /// if this process has since recreated the deleted files.
     pub(crate) async fn format(&self, by: SocketAddr, request: Format) -> Result<(), Failure> {
-        if let Some(refusal) = self.creation_refusal() {
+        if let Some(refusal) = self.creation.refusal() {
             return Err(refusal.into());
         }
         let asked = std::time::Instant::now();
-        let mut owner = self.turn().await;
+        let mut owner = self.owner.turn().await;
         self.note_turn(Some(by), asked.elapsed(), asked);
         self.refresh(&mut owner).await?;
         let is_wiped = match &*owner {
@@ -48,7 +48,7 @@ impl Journal {
         decide: impl Fn(&State) -> Decision<()>,
     ) -> Result<(), Failure> {
         self.change(|state, _| {
-            if self.generation() == generation {
+            if self.catch_up.generation() == generation {
                 return decide(state);
             }
             let message = "the journal was formatted or reloaded in the meantime".to_owned();
@@ -60,7 +60,7 @@ impl Journal {
 
     /// Hard-links the files of `current` into a sibling directory, and returns that directory.
     pub(crate) async fn keep_copy(&self, restore_ms: u64) -> Result<PathBuf, StorageError> {
-        let _turn = self.turn().await;
+        let _turn = self.owner.turn().await;
         let copy = self.options.blocking.run(|| self.files.keep_copy(restore_ms))?;
         warn!(journal = %self.id, "a restore will replace the journal; the current files are \
             preserved in {}", copy.display());
@@ -70,19 +70,18 @@ impl Journal {
     /// Writes and syncs padding in the open segment, or a scratch file. A failure has the same effect
     /// as a failed batch.
     pub(crate) async fn test_disk(&self) -> Result<(), Failure> {
-        let Ok(mut owner) = timeout(LOCK_TIMEOUT, self.turn()).await else {
+        let Ok(mut owner) = timeout(LOCK_TIMEOUT, self.owner.turn()).await else {
             let message = "an earlier disk operation has not completed".to_owned();
             return Err(Fault { java_class: "java.io.IOException", message }.into());
         };
         let Owner::Serving(storage) = &mut *owner else { return Err(closed().into()) };
-        let _running = self.waiting.in_flight.begin("testing the disk");
+        let _running = self.owner.begin("testing the disk");
         if let Err(error) = self.options.blocking.run(|| storage.test_disk()) {
             error!(journal = %self.id, "testing the disk failed: {error}");
-            self.isolate_failure(&error.to_string(), &error);
-            self.publish_progress();
+            self.state.isolate_failure(&error, &self.files);
             return Err(fault(&error).into());
         }
-        self.state_mut().note_settled();
+        self.state.write().note_settled();
         Ok(())
     }
 }
@@ -104,19 +103,19 @@ impl Journal {
     /// Starts a background task that deletes the segments left by a purge, unless that task is
     /// already running.
     pub fn delete_purged(self: &Arc<Self>) {
-        if !self.is_deleting.swap(true, Relaxed) {
+        if !self.owner.is_deleting.swap(true, Relaxed) {
             task::spawn(Arc::clone(self).delete_in_rounds());
         }
     }
 
     async fn delete_in_rounds(self: Arc<Self>) {
         loop {
-            let mut owner = self.turn().await;
+            let mut owner = self.owner.turn().await;
             let started = Instant::now();
             if !self.delete_some(&mut owner, started + MAX_ROUND_DURATION) {
                 // The owner lock is still held, so the next purge sees the cleared flag and starts
                 // a new task.
-                self.is_deleting.store(false, Relaxed);
+                self.owner.is_deleting.store(false, Relaxed);
                 return;
             }
             drop(owner);
@@ -128,16 +127,16 @@ impl Journal {
     /// remain.
     fn delete_some(&self, owner: &mut Owner, until: Instant) -> bool {
         let Owner::Serving(storage) = owner else { return false };
-        let _running = self.waiting.in_flight.begin("deleting a purged segment");
-        let was_up_to_date = !self.was_changed();
+        let _running = self.owner.begin("deleting a purged segment");
+        let was_up_to_date = !self.directory_watch.was_changed(&self.state);
         let _change = was_up_to_date.then(|| self.directory_watch.begin_own_change());
-        let is_listed = |file: SegmentFile| self.state().segments.contains(&file);
+        let is_listed = |file: SegmentFile| self.state.read().segments.contains(&file);
         let is_unfinished = self.options.blocking.run(|| {
             let mut turn = (0..FILES_PER_ROUND).take_while(|_| Instant::now() < until);
             turn.all(|_| storage.delete_purged(is_listed))
         });
         if was_up_to_date {
-            self.note_change();
+            self.directory_watch.note_change();
         }
         is_unfinished
     }

@@ -20,40 +20,39 @@ mod positions;
 mod shared_state;
 mod status;
 mod writer;
+mod writer_tracker;
 mod writer_watch;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
-use std::sync::atomic::{AtomicBool, AtomicU64};
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
 use backup::BackupReports;
-use catch_up::CatchUpSignals;
-use claim::SegmentClaim;
+use catch_up::CatchUp;
+use creation::CreationGate;
 use directory_watch::DirectoryWatch;
+use events::EventRecorder;
 use hadoop_health::model::FailedParts;
 use journalnode_client::fetch::SegmentFetcher;
 use journalnode_log::engine::cache::EditsCache;
 use journalnode_log::engine::{
-    self, Answer, CommitVerdict, Contents, Decision, Effect, Facts, Failure, Fault, LastBatch,
-    Outcome, Query, State,
+    self, Answer, Contents, Decision, Effect, Facts, Failure, Fault, Outcome, Query, State,
 };
-use journalnode_log::storage::disk::{Disk, HeldLock};
+use journalnode_log::storage::disk::Disk;
 use journalnode_log::storage::{
     JournalFiles, JournalStorage, OpenedSegment, StorageError, StorageOptions,
 };
 use journalnode_log::types::{JournalId, SegmentFile, TxId};
-use owner::{Owner, Waiting};
-use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
-use peer_reports::PeerCommit;
-use positions::Positions;
-use tokio::sync::{Mutex, MutexGuard, watch};
+use owner::{Owner, OwnerLock};
+use peer_reports::PeerReports;
+use positions::ReadPositions;
+use shared_state::{OutOfServiceOnPanic, SharedState};
+use tokio::sync::watch;
 use tracing::error;
-use writer_watch::WriterWatch;
+use writer_tracker::WriterTracker;
 
-use crate::metrics::{JournalMetrics, ScrubMetrics};
+use crate::metrics::JournalMetrics;
 
 pub(crate) use catch_up::Generation;
 pub(crate) use clean_shutdown::WriterHandOver;
@@ -73,44 +72,31 @@ pub use writer_watch::Writer;
 ///
 /// Readers access the state and the files without the owner lock. A change needs the owner lock, so
 /// changes run one at a time.
+///
+/// Each part keeps its own locks, and does not refer to the journal. The journal's methods fix the
+/// order in which the parts are updated.
 #[derive(Debug)]
 pub struct Journal {
     id: JournalId,
-    disk: Arc<dyn Disk>,
+    options: JournalOptions,
     files: JournalFiles,
-    state: RwLock<State>,
-    /// The number of the current [`Generation`].
-    generation: AtomicU64,
-    /// The last known change times of `current/` and `paxos/`.
-    known_changes: parking_lot::Mutex<[Option<SystemTime>; 2]>,
+
+    // A batch passes through these parts, in this order.
+    pub(crate) writer: WriterTracker,
+    owner: OwnerLock,
     directory_watch: DirectoryWatch,
+    state: SharedState,
+    events: EventRecorder,
+    pub(crate) peers: PeerReports,
+
+    // These parts serve readers, recoveries and background tasks.
+    positions: ReadPositions,
+    fetcher: Arc<SegmentFetcher>,
+    pub(crate) catch_up: CatchUp,
+    pub(crate) creation: CreationGate,
+    pub(crate) backup: BackupReports,
     /// The background tasks of this journal that do not work.
     pub(crate) failed_parts: FailedParts,
-    owner: Mutex<Owner>,
-    waiting: Waiting,
-    writer_watch: parking_lot::Mutex<WriterWatch>,
-    /// What the peers have reported about the last batch.
-    commit_verdict: parking_lot::Mutex<Option<(LastBatch, CommitVerdict)>>,
-    peer_commit: parking_lot::Mutex<PeerCommit>,
-    /// Whether the writer has excluded this node.
-    out_of_step: AtomicBool,
-    /// The segment that the previous process left open, until it is reopened or abandoned.
-    claim: watch::Sender<Option<SegmentClaim>>,
-    catch_up: CatchUpSignals,
-    backup: BackupReports,
-    metrics: JournalMetrics,
-    fetcher: Arc<SegmentFetcher>,
-    options: JournalOptions,
-    scrub_metrics: ScrubMetrics,
-    /// Whether a background task is deleting purged segments.
-    is_deleting: AtomicBool,
-    /// The reason why an empty journal cannot rejoin yet.
-    rejoin: parking_lot::Mutex<Option<String>>,
-    /// Held from `journalnode rejoin` until the journal is formatted.
-    rejoin_permit: parking_lot::Mutex<Option<Arc<dyn HeldLock>>>,
-    hints: Arc<HintsCell>,
-    positions: Positions,
-    progress: watch::Sender<Progress>,
 }
 
 /// The options shared by all journals of a node.
@@ -162,34 +148,29 @@ impl Journal {
         options: &JournalOptions,
         hints: Arc<HintsCell>,
     ) -> Self {
+        let files = JournalFiles::new(disk, directory.clone());
+        let reserve_bytes = options.reserve_bytes;
         Self {
-            id,
-            files: JournalFiles::new(Arc::clone(&disk), directory.clone()),
-            disk,
-            state: RwLock::new(State::new(directory, Contents::default(), 0, None)),
-            generation: AtomicU64::new(0),
-            known_changes: parking_lot::Mutex::default(),
-            directory_watch: DirectoryWatch::default(),
-            failed_parts: FailedParts::default(),
-            owner: Mutex::new(Owner::Unread),
-            waiting: Waiting::default(),
-            writer_watch: parking_lot::Mutex::new(WriterWatch::new(tokio::time::Instant::now())),
-            commit_verdict: parking_lot::Mutex::default(),
-            peer_commit: parking_lot::Mutex::default(),
-            out_of_step: AtomicBool::new(false),
-            claim: watch::Sender::default(),
-            catch_up: CatchUpSignals::default(),
-            backup: BackupReports::default(),
-            metrics: JournalMetrics::default(),
+            writer: WriterTracker::new(id.clone()),
+            owner: OwnerLock::default(),
+            directory_watch: DirectoryWatch::new(files.clone()),
+            state: SharedState::new(State::new(directory, Contents::default(), 0, None)),
+            events: EventRecorder::new(
+                id.clone(),
+                files.clone(),
+                reserve_bytes,
+                Arc::clone(&hints),
+            ),
+            peers: PeerReports::default(),
+            positions: ReadPositions::new(id.clone(), hints),
             fetcher,
+            catch_up: CatchUp::default(),
+            creation: CreationGate::new(id.clone(), files.clone(), options),
+            backup: BackupReports::new(id.clone(), files.clone(), options.blocking),
+            failed_parts: FailedParts::default(),
+            id,
             options: options.clone(),
-            scrub_metrics: ScrubMetrics::default(),
-            is_deleting: AtomicBool::new(false),
-            rejoin: parking_lot::Mutex::default(),
-            rejoin_permit: parking_lot::Mutex::default(),
-            hints,
-            positions: Positions::default(),
-            progress: watch::Sender::default(),
+            files,
         }
     }
 
@@ -200,7 +181,13 @@ impl Journal {
 
     /// Returns the journal's metrics.
     pub fn metrics(&self) -> &JournalMetrics {
-        &self.metrics
+        &self.events.metrics
+    }
+
+    /// Subscribes to the journal's progress. Changes are published once they are durable, and
+    /// consecutive changes may be merged.
+    pub fn progress(&self) -> watch::Receiver<Progress> {
+        self.state.subscribe()
     }
 
     /// Returns read access to the journal's files, including the staging directory of the syncer.
@@ -210,32 +197,31 @@ impl Journal {
 
     /// Makes this journal share write permits with the other journals on its disk.
     pub(crate) fn share_disk(&self, turns: DiskTurns) {
-        // A journal never moves to another disk, so a second call can be ignored.
-        let _ = self.waiting.disk.set(turns);
+        self.owner.share_disk(turns);
     }
 
     /// Returns the disk operation that is in progress, if any.
     pub fn running(&self) -> Option<Running> {
-        self.waiting.in_flight.now()
+        self.owner.running()
     }
 
     /// Returns the time at which the oldest waiting request joined the queue.
     pub(crate) fn queued_since(&self) -> Option<Instant> {
-        self.waiting.queue.oldest()
+        self.owner.queued_since()
     }
 
     /// Returns the journal's current status.
     pub fn status(&self) -> JournalStatus {
-        let status = JournalStatus::from_state(&self.id, &self.state());
+        let status = JournalStatus::from_state(&self.id, &self.state.read());
         let rejoin = if status.is_formatted() { None } else { self.rejoin_progress() };
         JournalStatus {
             rejoin,
-            out_of_step: self.out_of_step.load(Relaxed),
+            out_of_step: self.writer.is_excluded(),
             running: self.running(),
             queued_since: self.queued_since(),
             standing: self.writer_relation(),
             writer: self.writer(),
-            last_write: self.metrics.last_write(),
+            last_write: self.events.metrics.last_write(),
             ..status
         }
     }
@@ -272,7 +258,7 @@ impl Journal {
         decide: impl Fn(&State, &Facts) -> Decision<R>,
     ) -> Result<R, Failure> {
         let asked = Instant::now();
-        let mut owner = self.turn().await;
+        let mut owner = self.owner.turn().await;
         let waited = asked.elapsed();
         self.refresh(&mut owner).await?;
         let answer = self.act(&mut owner, by, decide).await;
@@ -288,14 +274,6 @@ impl Journal {
         }
     }
 
-    async fn turn(&self) -> MutexGuard<'_, Owner> {
-        if let Ok(owner) = self.owner.try_lock() {
-            return owner;
-        }
-        let _place = self.waiting.queue.join();
-        self.owner.lock().await
-    }
-
     async fn act<R>(
         &self,
         owner: &mut Owner,
@@ -304,7 +282,7 @@ impl Journal {
     ) -> Result<R, Failure> {
         let (effects, answer) = self.decide(decide, true).await;
         let is_batch = effects.iter().any(|effect| matches!(effect, Effect::Append { .. }));
-        let _turn = if is_batch { self.waiting.disk_turn().await } else { None };
+        let _turn = if is_batch { self.owner.disk_turn().await } else { None };
         self.perform(owner, by, &effects)?;
         answer
     }
@@ -318,12 +296,12 @@ impl Journal {
     ) -> (Vec<Effect>, Result<R, Failure>) {
         let mut facts = Facts::default();
         loop {
-            let decision = decide(&self.state(), &facts);
+            let decision = decide(&self.state.read(), &facts);
             match decision {
                 Decision::Act { effects, answer } => return (effects, answer),
                 Decision::Ask(query) => {
                     let name = query.of_disk().filter(|_| is_owner);
-                    let running = name.map(|name| self.waiting.in_flight.begin(name));
+                    let running = name.map(|name| self.owner.begin(name));
                     let answer = self.answer_query(&query, is_owner).await;
                     drop(running);
                     facts.learn(query, answer);
@@ -338,23 +316,23 @@ impl Journal {
         let JournalOptions { storage, reserve_bytes, cache_bytes, blocking, .. } =
             self.options.clone();
         let directory = self.files.root().to_owned();
-        let disk = Arc::clone(&self.disk);
+        let disk = self.files.disk();
         let root = directory.clone();
-        let running = self.waiting.in_flight.begin("reading the journal directory");
+        let running = self.owner.begin("reading the journal directory");
         let (storage, contents) = blocking
             .run(|| JournalStorage::open(disk, root, storage))
             .map_err(|error| fault(&error))?;
         drop(running);
         let cache = cache_bytes.map(EditsCache::new);
-        self.state_mut().replace_with(State::new(directory, contents, reserve_bytes, cache));
+        self.state.write().replace_with(State::new(directory, contents, reserve_bytes, cache));
         self.note_directory_replaced();
         *owner = Owner::Serving(Box::new(storage));
         let loaded = self.act(owner, None, engine::load).await;
         if loaded.is_err() {
             *owner = Owner::Unread;
         }
-        self.note_change();
-        self.publish_progress();
+        self.directory_watch.note_change();
+        self.state.publish_progress();
         loaded
     }
 
@@ -364,7 +342,7 @@ impl Journal {
         &self,
         decide: impl Fn(&State, &Facts) -> Decision<R>,
     ) -> Result<R, Failure> {
-        if self.was_changed()
+        if self.directory_watch.was_changed(&self.state)
             && let Some(mut owner) = self.lock_for_reader().await
         {
             self.reread_if_changed(&mut owner).await?;
@@ -378,7 +356,7 @@ impl Journal {
         let mut owner = self.owner.lock().await;
         // Recreate deleted files so that the next process finds them. Any failure has been logged.
         let _ = self.restore_deleted(&mut owner);
-        self.drop_rejoin_permit();
+        self.creation.drop_rejoin_permit();
         if let Owner::Serving(storage) = std::mem::replace(&mut *owner, Owner::Closed) {
             self.options.blocking.run(|| storage.close());
         }
@@ -405,7 +383,7 @@ impl Journal {
     /// leftover in-progress file with the same first transaction, which sorts before it.
     fn served(&self, first: TxId, in_progress_ok: bool) -> Option<SegmentFile> {
         let from = SegmentFile::in_progress(first);
-        let state = self.state();
+        let state = self.state.read();
         let same_start = state.segments.range(from..).take_while(|file| file.first == first);
         same_start.filter(|file| in_progress_ok || !file.is_in_progress()).last().copied()
     }
@@ -422,12 +400,13 @@ impl Journal {
             return Ok(());
         }
         let Owner::Serving(storage) = owner else { return Err(closed().into()) };
-        let _panic = OutOfServiceOnPanic(self);
-        let was_up_to_date = effects.iter().any(Effect::changes_names) && !self.was_changed();
+        let _panic = OutOfServiceOnPanic(&self.state);
+        let was_up_to_date = effects.iter().any(Effect::changes_names)
+            && !self.directory_watch.was_changed(&self.state);
         let _change = was_up_to_date.then(|| self.directory_watch.begin_own_change());
         let done = self.options.blocking.run(|| {
             for effect in effects {
-                let _running = self.waiting.in_flight.begin(effect.name());
+                let _running = self.owner.begin(effect.name());
                 match storage.apply(effect) {
                     Ok(outcome) => self.commit(effect, by, outcome),
                     Err(error) => return Err((effect, error)),
@@ -436,7 +415,7 @@ impl Journal {
             Ok(())
         });
         if was_up_to_date {
-            self.note_change();
+            self.directory_watch.note_change();
         }
         // A directory that was moved is given up when a request needs more than the open files.
         let is_gone = done.is_err() && self.options.blocking.run(|| storage.is_moved_away());
@@ -444,52 +423,29 @@ impl Journal {
             if is_gone || effect.replaces_directory() && !error.is_refusal() {
                 *owner = Owner::Unread;
             }
-            self.failed(effect, &error)
+            error!(journal = %self.id, "{} failed: {error}", effect.name());
+            self.state.isolate_failure(&error, &self.files);
+            fault(&error).into()
         })
     }
 
     fn commit(&self, effect: &Effect, by: Option<SocketAddr>, outcome: Outcome) {
-        self.count(effect, &outcome);
-        self.note(effect, by);
-        // Record the history first, because the commit removes an aborted segment from the state.
-        self.record_history(effect, by);
-        self.note_step(effect);
-        self.peer_commit.lock().note(effect);
-        self.state_mut().commit(effect, outcome);
+        self.events.record_effect(effect, &outcome, by, &self.state);
+        self.writer.note(effect, &self.events, &self.catch_up);
+        self.peers.note(effect);
+        self.state.write().commit(effect, outcome);
         if effect.replaces_directory() {
             self.note_directory_replaced();
         }
-        self.publish_progress();
+        self.state.publish_progress();
     }
 
-    /// Confines the damage from a failed effect to the segment if possible, and otherwise to the
-    /// journal. The process and the other journals keep running.
-    fn failed(&self, effect: &Effect, error: &StorageError) -> Failure {
-        let reason = error.to_string();
-        error!(journal = %self.id, "{} failed: {reason}", effect.name());
-        self.isolate_failure(&reason, error);
-        self.publish_progress();
-        fault(error).into()
-    }
-
-    fn state(&self) -> RwLockReadGuard<'_, State> {
-        self.state.read()
-    }
-
-    fn state_mut(&self) -> RwLockWriteGuard<'_, State> {
-        self.state.write()
-    }
-}
-
-/// Takes the journal out of service after a panic. Memory and disk may then disagree, so the
-/// journal must be loaded again.
-struct OutOfServiceOnPanic<'a>(&'a Journal);
-
-impl Drop for OutOfServiceOnPanic<'_> {
-    fn drop(&mut self) {
-        if std::thread::panicking() {
-            let reason = "internal error in this JournalNode; see its log".to_owned();
-            self.0.state_mut().out_of_service.get_or_insert(reason);
+    /// Starts a new generation if the journal is formatted. The caller must hold the owner lock,
+    /// and must have updated the state already.
+    fn note_directory_replaced(&self) {
+        if self.state.read().info.is_some() {
+            self.catch_up.begin_generation();
+            self.creation.drop_rejoin_permit();
         }
     }
 }

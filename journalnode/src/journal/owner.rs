@@ -1,34 +1,81 @@
+//! The lock that serializes the changes of a journal, and the work that holds it or waits for it.
+
 use std::collections::BTreeMap;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use journalnode_log::storage::JournalStorage;
-use parking_lot::{Mutex, MutexGuard};
-use tokio::sync::{Semaphore, SemaphorePermit};
+use parking_lot::Mutex;
+use tokio::sync::{MutexGuard, Semaphore, SemaphorePermit};
 
 /// The state of the journal's directory, as protected by the owner lock.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) enum Owner {
     /// The directory is open for changes.
     Serving(Box<JournalStorage>),
     /// The directory must be read or reread.
+    #[default]
     Unread,
     /// The journal is closed because the process is shutting down.
     Closed,
 }
 
-/// Tracks a journal's pending work: the disk operation in progress, and the requests that are
-/// queued for the owner lock.
+/// The owner lock, with the disk operation that is running under it and the requests that are
+/// queued for it.
 #[derive(Debug, Default)]
-pub(super) struct Waiting {
-    pub(super) in_flight: InFlight,
-    pub(super) queue: Queue,
+pub(super) struct OwnerLock {
+    owner: tokio::sync::Mutex<Owner>,
+    queue: Queue,
+    in_flight: InFlight,
+    disk: OnceLock<DiskTurns>,
     pub(super) slow_turns: RateLimitedLog,
-    pub(super) not_restored: RateLimitedLog,
-    pub(super) disk: OnceLock<DiskTurns>,
+    /// Whether a background task is taking turns to delete purged segments.
+    pub(super) is_deleting: AtomicBool,
 }
 
-impl Waiting {
+impl OwnerLock {
+    /// Acquires the lock. The wait shows in [`queued_since`](Self::queued_since).
+    pub(super) async fn turn(&self) -> MutexGuard<'_, Owner> {
+        if let Some(owner) = self.try_lock() {
+            return owner;
+        }
+        let _place = self.queue.join();
+        self.lock().await
+    }
+
+    /// Acquires the lock for work whose wait must not be reported as a stalled journal.
+    pub(super) async fn lock(&self) -> MutexGuard<'_, Owner> {
+        self.owner.lock().await
+    }
+
+    pub(super) fn try_lock(&self) -> Option<MutexGuard<'_, Owner>> {
+        self.owner.try_lock().ok()
+    }
+
+    pub(super) fn get_mut(&mut self) -> &mut Owner {
+        self.owner.get_mut()
+    }
+
+    /// Records that the lock holder has started an operation, until the returned guard is dropped.
+    pub(super) fn begin(&self, what: &'static str) -> InFlightGuard<'_> {
+        self.in_flight.set(Some(Running { since: Instant::now(), what }));
+        InFlightGuard(&self.in_flight)
+    }
+
+    pub(super) fn running(&self) -> Option<Running> {
+        self.in_flight.now()
+    }
+
+    pub(super) fn queued_since(&self) -> Option<Instant> {
+        self.queue.oldest()
+    }
+
+    pub(super) fn share_disk(&self, turns: DiskTurns) {
+        // A journal never moves to another disk, so a second call can be ignored.
+        let _ = self.disk.set(turns);
+    }
+
     /// Waits for a permit to write a batch, if this journal shares permits with the other journals
     /// on its disk.
     pub(super) async fn disk_turn(&self) -> Option<SemaphorePermit<'_>> {
@@ -36,7 +83,7 @@ impl Waiting {
         if let Ok(turn) = turns.try_acquire() {
             return Some(turn);
         }
-        let _running = self.in_flight.begin("waiting for other journals on the same disk");
+        let _running = self.begin("waiting for other journals on the same disk");
         turns.acquire().await.ok()
     }
 }
@@ -58,7 +105,7 @@ impl Default for DiskTurns {
 
 /// Tracks the disk operation, if any, that is running under the owner lock.
 #[derive(Debug, Default)]
-pub(super) struct InFlight(Mutex<Option<Running>>);
+struct InFlight(Mutex<Option<Running>>);
 
 /// A disk operation that is in progress, such as an effect, a query, or a wait for a write permit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,14 +117,7 @@ pub struct Running {
 }
 
 impl InFlight {
-    /// Records that an operation has started. The record is cleared when the returned guard is
-    /// dropped.
-    pub(super) fn begin(&self, what: &'static str) -> InFlightGuard<'_> {
-        self.set(Some(Running { since: Instant::now(), what }));
-        InFlightGuard(self)
-    }
-
-    pub(super) fn now(&self) -> Option<Running> {
+    fn now(&self) -> Option<Running> {
         *self.0.lock()
     }
 
@@ -86,7 +126,7 @@ impl InFlight {
     }
 }
 
-/// Clears the record made by [`InFlight::begin`] when dropped, even during a panic.
+/// Clears the record made by [`OwnerLock::begin`] when dropped, even during a panic.
 pub(super) struct InFlightGuard<'a>(&'a InFlight);
 
 impl Drop for InFlightGuard<'_> {
@@ -97,7 +137,7 @@ impl Drop for InFlightGuard<'_> {
 
 /// Requests that wait for the owner lock of a journal.
 #[derive(Debug, Default)]
-pub(super) struct Queue(Mutex<QueueEntries>);
+struct Queue(Mutex<QueueEntries>);
 
 #[derive(Debug, Default)]
 struct QueueEntries {
@@ -107,7 +147,7 @@ struct QueueEntries {
 
 impl Queue {
     /// Adds a request to the queue until the returned guard is dropped.
-    pub(super) fn join(&self) -> QueueGuard<'_> {
+    fn join(&self) -> QueueGuard<'_> {
         let mut waiting = self.waiting();
         let number = waiting.next;
         waiting.next += 1;
@@ -116,18 +156,18 @@ impl Queue {
     }
 
     /// Returns the time at which the oldest request joined the queue.
-    pub(super) fn oldest(&self) -> Option<Instant> {
+    fn oldest(&self) -> Option<Instant> {
         self.waiting().since.first_key_value().map(|(_, since)| *since)
     }
 
-    fn waiting(&self) -> MutexGuard<'_, QueueEntries> {
+    fn waiting(&self) -> parking_lot::MutexGuard<'_, QueueEntries> {
         self.0.lock()
     }
 }
 
 /// A request's entry in the queue, which is removed when dropped.
 #[derive(Debug)]
-pub(super) struct QueueGuard<'a> {
+struct QueueGuard<'a> {
     queue: &'a Queue,
     number: u64,
 }
@@ -176,19 +216,19 @@ mod tests {
     fn a_batch_waits_while_many_journals_write_and_the_status_says_so() {
         let turns = DiskTurns::default();
         let journals = [(); MAX_CONCURRENT_WRITES + 1].map(|()| {
-            let waiting = Waiting::default();
-            waiting.disk.set(turns.clone()).unwrap();
-            waiting
+            let lock = OwnerLock::default();
+            lock.share_disk(turns.clone());
+            lock
         });
         let (last, others) = journals.split_last().unwrap();
         let mut writing: Vec<_> =
             others.iter().map(|other| other.disk_turn().now_or_never().unwrap()).collect();
         let mut turn = Box::pin(last.disk_turn());
         assert!(turn.as_mut().now_or_never().is_none());
-        assert!(last.in_flight.now().unwrap().what.contains("other journals"));
+        assert!(last.running().unwrap().what.contains("other journals"));
         writing.pop();
         assert!(turn.as_mut().now_or_never().unwrap().is_some());
-        assert_eq!(last.in_flight.now(), None);
+        assert_eq!(last.running(), None);
     }
 
     #[test]

@@ -1,4 +1,5 @@
-//! Remembers the committed transaction that the peers have reported since this process started.
+//! Remembers what the peers have reported since this process started: their committed transaction,
+//! and whether they have this node's last batch.
 //!
 //! If the directory is an old copy, this node has forgotten edits that it has acknowledged. The node
 //! cannot know that, but it can report the peers' committed transaction in a recovery. A writer
@@ -6,13 +7,11 @@
 
 use journalnode_log::engine::{CommitVerdict, Effect, LastBatch};
 use journalnode_log::types::TxId;
-use parking_lot::MutexGuard;
-
-use super::Journal;
+use parking_lot::Mutex;
 
 /// The highest committed transaction that a peer has reported.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum PeerCommit {
+enum PeerCommit {
     #[default]
     Unknown,
     Reported(TxId),
@@ -24,7 +23,7 @@ impl PeerCommit {
     /// Records an effect that became durable. A batch carries the writer's own committed
     /// transaction. A format, a rollback or a discard shortens the log on purpose, and a peer may
     /// not have performed that step yet.
-    pub(super) fn note(&mut self, effect: &Effect) {
+    fn note(&mut self, effect: &Effect) {
         if matches!(effect, Effect::Append { .. } | Effect::Discard { .. })
             || effect.replaces_directory()
         {
@@ -48,38 +47,49 @@ impl PeerCommit {
     }
 }
 
-impl Journal {
+/// The peers' reports about one journal.
+#[derive(Debug, Default)]
+pub(crate) struct PeerReports {
+    commit: Mutex<PeerCommit>,
+    /// What the peers have reported about the last batch.
+    verdict: Mutex<Option<(LastBatch, CommitVerdict)>>,
+}
+
+impl PeerReports {
+    /// Records an effect that became durable.
+    pub(super) fn note(&self, effect: &Effect) {
+        self.commit.lock().note(effect);
+    }
+
     /// Whether a peer's committed transaction would still be recorded.
-    pub(crate) fn wants_peer_commits(&self) -> bool {
-        *self.peer_commit.lock() != PeerCommit::Obsolete
+    pub(crate) fn wants_commits(&self) -> bool {
+        *self.commit.lock() != PeerCommit::Obsolete
     }
 
     /// Records a peer's committed transaction, and returns whether it has changed the result of
-    /// [`peer_commit`](Self::peer_commit).
-    pub(crate) fn record_peer_commit(&self, txid: TxId) -> bool {
-        self.peer_commit.lock().raise(txid)
+    /// [`committed_txid`](Self::committed_txid).
+    pub(crate) fn record_commit(&self, txid: TxId) -> bool {
+        self.commit.lock().raise(txid)
     }
 
     /// Returns the transaction that a recovery with this node must reach, according to the peers.
-    pub(crate) fn peer_commit(&self) -> Option<TxId> {
-        self.peer_commit.lock().txid()
+    pub(crate) fn committed_txid(&self) -> Option<TxId> {
+        self.commit.lock().txid()
     }
-}
 
-impl Journal {
     /// Returns whether the verdict is new.
     pub(crate) fn record_verdict(&self, batch: LastBatch, verdict: CommitVerdict) -> bool {
-        self.commit_verdict().replace((batch, verdict)) != Some((batch, verdict))
+        self.verdict.lock().replace((batch, verdict)) != Some((batch, verdict))
+    }
+
+    pub(super) fn verdict(&self) -> Option<(LastBatch, CommitVerdict)> {
+        *self.verdict.lock()
     }
 
     /// Returns the batch that readers must not get.
     pub(super) fn withheld_batch(&self) -> Option<LastBatch> {
-        let (batch, verdict) = (*self.commit_verdict())?;
+        let (batch, verdict) = self.verdict()?;
         (verdict == CommitVerdict::Superseded).then_some(batch)
-    }
-
-    pub(super) fn commit_verdict(&self) -> MutexGuard<'_, Option<(LastBatch, CommitVerdict)>> {
-        self.commit_verdict.lock()
     }
 }
 

@@ -9,15 +9,26 @@ use journalnode_log::engine::EditsQuery;
 use journalnode_log::types::{JournalId, TxId};
 use parking_lot::Mutex;
 
-use super::Journal;
 use super::history_event::HistoryEvent;
 
-impl Journal {
+/// The positions that a journal knows from its own reads and from the node's hints.
+#[derive(Debug)]
+pub(super) struct ReadPositions {
+    id: JournalId,
+    pub(super) recent: Positions,
+    hints: Arc<HintsCell>,
+}
+
+impl ReadPositions {
+    pub(super) fn new(id: JournalId, hints: Arc<HintsCell>) -> Self {
+        Self { id, recent: Positions::default(), hints }
+    }
+
     /// Returns the position to start reading at: the end of an earlier read, or a position from the
     /// hints, whichever is closer.
-    pub(super) fn start_position(&self, query: &EditsQuery) -> Option<Position> {
+    pub(super) fn start_of(&self, query: &EditsQuery) -> Option<Position> {
         let first = query.segments.first()?.first;
-        let read = self.positions.nearest(first, query.since);
+        let read = self.recent.nearest(first, query.since);
         if read.is_some_and(|read| read.txid == query.since) {
             return read;
         }
@@ -48,7 +59,7 @@ impl Positions {
 
     /// Returns the nearest known position at or before `txid` in the segment that starts with
     /// `first`.
-    pub(super) fn nearest(&self, first: TxId, txid: TxId) -> Option<Position> {
+    fn nearest(&self, first: TxId, txid: TxId) -> Option<Position> {
         let known = self.0.lock();
         let here = |known: &&Position| known.segment_first == first && known.txid <= txid;
         known.iter().filter(here).max_by_key(|known| known.txid).copied()

@@ -143,7 +143,7 @@ pub(crate) struct JournalSummary {
 impl Journal {
     /// Returns a summary of the current state. The call is cheap.
     pub(crate) fn summary(&self) -> JournalSummary {
-        let state = self.state();
+        let state = self.state.read();
         let segments = &state.segments;
         JournalSummary {
             files: (segments.len(), segments.first().copied(), segments.last().copied()),
@@ -154,12 +154,13 @@ impl Journal {
 
     /// Returns the edits files, oldest first.
     pub(crate) fn segments(&self) -> Vec<SegmentFile> {
-        self.state().segments.iter().copied().collect()
+        self.state.read().segments.iter().copied().collect()
     }
 
     /// Returns the newest finalized segment, with the age of its file. This call may block.
     pub(crate) fn last_finalized(&self) -> Option<FinalizedSegment> {
-        let file = self.state().segments.iter().rfind(|file| !file.is_in_progress()).copied()?;
+        let file =
+            self.state.read().segments.iter().rfind(|file| !file.is_in_progress()).copied()?;
         let path = self.status().directory.join("current").join(file.to_string());
         let written = path.metadata().and_then(|metadata| metadata.modified()).ok();
         Some(FinalizedSegment {
@@ -171,7 +172,7 @@ impl Journal {
 
     /// Returns the namespace; `None` if the journal is not formatted.
     pub(crate) fn namespace(&self) -> Option<StorageInfo> {
-        self.state().info.clone()
+        self.state.read().info.clone()
     }
 }
 
@@ -179,18 +180,18 @@ impl Journal {
 impl Journal {
     /// Returns the finalized segments, oldest first.
     pub fn finished_segments(&self) -> Vec<SegmentFile> {
-        let state = self.state();
+        let state = self.state.read();
         state.segments.iter().filter(|file| !file.is_in_progress()).copied().collect()
     }
 
     /// Returns a counter that increases whenever a segment is added or removed.
     pub(crate) fn segments_version(&self) -> u64 {
-        self.state().segments.version()
+        self.state.read().segments.version()
     }
 
     /// Returns the scrubber's metrics for this journal.
     pub fn scrub_metrics(&self) -> &ScrubMetrics {
-        &self.scrub_metrics
+        &self.events.metrics.scrub
     }
 
     /// Returns the setting that selects the thread for blocking disk calls.
@@ -198,14 +199,9 @@ impl Journal {
         self.options.blocking
     }
 
-    /// Sets the reason why an empty journal cannot rejoin yet.
-    pub(crate) fn note_rejoin(&self, waiting_for: String) {
-        *self.rejoin.lock() = Some(waiting_for);
-    }
-
     pub(super) fn rejoin_progress(&self) -> Option<RejoinProgress> {
-        let waiting_for = self.rejoin.lock().clone()?;
-        let [segments, needed] = self.metrics.back_fill();
+        let waiting_for = self.catch_up.rejoin_obstacle()?;
+        let [segments, needed] = self.events.metrics.back_fill();
         Some(RejoinProgress { waiting_for, segments, needed })
     }
 }

@@ -1,17 +1,13 @@
-mod reach;
-
 use std::net::SocketAddr;
-use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, SystemTime};
 
-use journalnode_log::engine::{Effect, Failure};
+use journalnode_log::engine::{self, Failure};
 use journalnode_log::types::Epoch;
 use parking_lot::MutexGuard;
 use tokio::time::{Instant, timeout, timeout_at};
-use tracing::{info, warn};
+use tracing::warn;
 
 use super::Journal;
-use super::history_event::HistoryKind;
 use super::writer_watch::{Writer, WriterWatch};
 
 /// A request that waits at least this long for the owner lock is logged.
@@ -26,14 +22,19 @@ impl Journal {
     /// Records a request from a writer with this epoch. The request counts as answered when the
     /// returned value is dropped. Requests from fenced writers are ignored.
     pub(crate) fn track_request(&self, by: SocketAddr, epoch: Epoch) -> TrackedRequest<'_> {
-        if epoch < self.state().last_promised_epoch {
+        if epoch < self.state.read().last_promised_epoch {
             return TrackedRequest(None);
         }
         let gap = self.writer_watch().record_request(by, epoch, Instant::now(), SystemTime::now());
         if let Some(gap) = gap {
-            self.metrics.times().gaps.record(gap);
+            self.events.metrics.times().gaps.record(gap);
         }
         TrackedRequest(Some(self))
+    }
+
+    /// Delays a batch that would continue the claimed segment, until the claim is decided.
+    pub(crate) async fn await_claim(&self, batch: &engine::Journal) {
+        self.writer.claim.await_decision(batch, &self.state).await;
     }
 
     /// Sets the time at which the process started serving. The writer's silence is measured from
@@ -51,10 +52,10 @@ impl Journal {
     /// excluded.
     pub(crate) fn writer_relation(&self) -> WriterRelation {
         let (had_writer, segment_open) = {
-            let state = self.state();
+            let state = self.state.read();
             (state.last_promised_epoch > Epoch(0), state.open.is_some())
         };
-        let left_out = self.out_of_step.load(Relaxed);
+        let left_out = self.writer.is_excluded();
         let watch = self.writer_watch();
         let left_whole = watch.left_whole();
         let silent_for = watch.silent_for(Instant::now());
@@ -72,9 +73,9 @@ impl Journal {
         requested_at: std::time::Instant,
     ) {
         let Some(by) = by else { return };
-        self.metrics.times().waits.record(waited);
+        self.events.metrics.times().waits.record(waited);
         if waited >= SLOW_WAIT_THRESHOLD
-            && let Some(unreported) = self.waiting.slow_turns.report(std::time::Instant::now())
+            && let Some(unreported) = self.owner.slow_turns.report(std::time::Instant::now())
         {
             warn!(journal = %self.id, peer = %by, "this node was slow, not the writer: a request \
                 waited {waited:.1?} for other work on this journal to finish, and completed after \
@@ -83,7 +84,7 @@ impl Journal {
     }
 
     pub(crate) fn writer_watch(&self) -> MutexGuard<'_, WriterWatch> {
-        self.writer_watch.lock()
+        self.writer.watch()
     }
 }
 
@@ -196,34 +197,9 @@ impl Journal {
         self.note_out_of_step();
     }
 
-    pub(super) fn note_step(&self, effect: &Effect) {
-        self.abandon_claim_after(effect);
-        let has_previous_segment = {
-            let mut watch = self.writer_watch();
-            let left_whole = watch.left_whole();
-            watch.note(effect, Instant::now());
-            left_whole
-        };
-        let Effect::OpenSegment { first, .. } = effect else { return };
-        if self.out_of_step.swap(false, Relaxed) {
-            info!(journal = %self.id, "this node is back in sync with the writer");
-            self.record_event(HistoryKind::InStep, None);
-        }
-        if !has_previous_segment && first.0 > 1 {
-            self.catch_up.sync_wanted.notify_one();
-        }
-    }
-
     fn note_out_of_step(&self) {
-        self.state_mut().withhold_uncommitted();
-        let was_out_of_step = self.out_of_step.swap(true, Relaxed);
-        self.catch_up.roll_wanted.notify_one();
-        if !was_out_of_step {
-            warn!(journal = %self.id, "out of sync: the writer has excluded this node. The \
-                exclusion will end at the next edit log roll, unless the previous log line reports \
-                another cause");
-            self.record_event(HistoryKind::OutOfStep, None);
-        }
+        self.state.write().withhold_uncommitted();
+        self.writer.note_exclusion(&self.events, &self.catch_up);
     }
 }
 
@@ -241,12 +217,12 @@ impl Journal {
     /// Whether this node may continue the previous process's segment, but still waits for its
     /// peers' confirmation or for the writer's new connection.
     pub(crate) fn is_resuming(&self) -> bool {
-        self.claimed_epoch().is_some()
+        self.writer.claim.epoch().is_some()
             || self.has_usable_segment() && self.writer_watch().is_resuming
     }
 
     fn has_usable_segment(&self) -> bool {
-        self.state().open.is_some() && !self.out_of_step.load(Relaxed)
+        self.state.read().open.is_some() && !self.writer.is_excluded()
     }
 
     /// Whether another edit arrives within `gap` after the last edit, which proves that a writer
@@ -263,11 +239,11 @@ impl Journal {
     /// [`accepts_edits`](Self::accepts_edits), this is also true during a roll or a failover.
     pub(crate) fn may_be_in_quorum(&self) -> bool {
         let (is_usable, is_open) = {
-            let state = self.state();
+            let state = self.state.read();
             (state.info.is_some() && state.out_of_service.is_none(), state.open.is_some())
         };
         is_usable
-            && !self.out_of_step.load(Relaxed)
+            && !self.writer.is_excluded()
             && (is_open || self.is_resuming() || self.writer().is_some())
     }
 
@@ -275,10 +251,10 @@ impl Journal {
     pub(crate) async fn await_first_edit(&self) {
         // The request that holds the owner lock may not have added the new segment to the state
         // yet.
-        drop(self.turn().await);
+        drop(self.owner.turn().await);
         // Only committed segments are fetched, and this node learns that the previous segment is
         // committed from the first edit of the new segment.
-        let Some(first) = self.state().open.map(|open| open.first) else { return };
+        let Some(first) = self.state.read().open.map(|open| open.first) else { return };
         let mut progress = self.progress();
         let has_first_edit = progress.wait_for(|progress| progress.highest_written >= first);
         let _ = timeout(FIRST_EDIT_TIMEOUT, has_first_edit).await;

@@ -24,6 +24,7 @@ pub struct JournalMetrics {
     syncs: Mutex<SyncWindows>,
     times: RequestTimes,
     samples: Mutex<Samples>,
+    pub(crate) scrub: ScrubMetrics,
 }
 
 /// A snapshot of the counters, which start at 0 when the process starts.

@@ -175,7 +175,7 @@ pub(crate) fn report(journal: &Journal) -> JournalReport {
             ..JournalNode::default()
         },
         hours: metrics.hours(),
-        archive: journal.backup().map(|status| status.archive),
+        archive: journal.backup.latest().map(|status| status.archive),
         ..JournalReport::default()
     }
 }

@@ -24,7 +24,7 @@ pub(super) async fn confirm_last_batches(probe: &QuorumProbe, journal: &Journal)
             continue;
         };
         let Some(verdict) = probe.poll().await.judge_commit(batch) else { continue };
-        if journal.record_verdict(batch, verdict) && verdict == CommitVerdict::Superseded {
+        if journal.peers.record_verdict(batch, verdict) && verdict == CommitVerdict::Superseded {
             warn!(journal = %journal.id(), "withholding the batch that ends at transaction {} from \
                 standby NameNodes, because another JournalNode has promised a higher epoch than \
                 {}", batch.last, batch.epoch);

@@ -156,7 +156,10 @@ impl RestartCoordinator {
     async fn resume(&self, journal: &CoordinatedJournal) {
         let Some(local) = self.node.loaded_by_name(journal.probe.journal.id()) else { return };
         if !self.is_resumable(journal) {
-            local.abandon_claim("resumption is turned off, or the journal has no other node");
+            local
+                .writer
+                .claim
+                .abandon("resumption is turned off, or the journal has no other node");
         }
         resumption::settle(&journal.probe, &journal.namenodes, &local, self.node.instance).await;
     }

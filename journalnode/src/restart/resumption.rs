@@ -31,7 +31,7 @@ pub(super) async fn settle(
         let may_be_stale = journal.writer_watch().may_be_stale(Instant::now());
         let quorum = probe.poll().await;
         decide_claim(journal, &quorum, instance).await;
-        if journal.claimed_epoch().is_some() {
+        if journal.writer.claim.epoch().is_some() {
             if !std::mem::replace(&mut has_logged, true) {
                 info!(journal = %journal.id(), "the segment stays closed until more JournalNodes \
                     have confirmed its epoch and its last edit: {}", quorum.describe_missing());
@@ -61,7 +61,7 @@ pub(super) async fn settle(
 }
 
 async fn decide_claim(journal: &Arc<Journal>, quorum: &QuorumState, instance: u32) {
-    let Some(epoch) = journal.claimed_epoch() else { return };
+    let Some(epoch) = journal.writer.claim.epoch() else { return };
     let last_txid = journal.status().highest_written.0.cast_unsigned();
     match quorum.judge_claim(instance, epoch.0.cast_unsigned(), last_txid) {
         ClaimVerdict::Confirmed => {
@@ -70,7 +70,7 @@ async fn decide_claim(journal: &Arc<Journal>, quorum: &QuorumState, instance: u3
             journal.blocking().offload(async move { confirmed.confirm_claim().await }).await;
         }
         ClaimVerdict::Superseded { witness } => {
-            journal.abandon_claim(format_args!("{witness} has promised a higher epoch"));
+            journal.writer.claim.abandon(format_args!("{witness} has promised a higher epoch"));
         }
         ClaimVerdict::Unknown => {}
     }

@@ -60,7 +60,7 @@ impl<'a> RollRequester<'a> {
                 () = sleep_until(check_at.unwrap_or(self.started)), if check_at.is_some() => {
                     self.check(journal).await;
                 }
-                () = journal.roll_wanted() => {
+                () = journal.catch_up.roll_wanted() => {
                     self.schedule.record_exclusion(self.started.elapsed());
                 }
             }
@@ -71,7 +71,7 @@ impl<'a> RollRequester<'a> {
         let check = self.request_if_needed(journal).await;
         self.schedule.record_check(self.started.elapsed(), check);
         if check == RollCheck::Requested {
-            journal.note_roll_requested();
+            journal.catch_up.note_roll_requested();
         }
         check
     }
@@ -176,7 +176,7 @@ fn describe_obstacle(quorum: &QuorumState) -> String {
 async fn needs_roll(journal: &Arc<Journal>) -> bool {
     let status = journal.status();
     if !status.is_formatted() {
-        return journal.is_rejoin_awaiting_roll();
+        return journal.catch_up.is_rejoin_awaiting_roll();
     }
     if status.out_of_service.is_some() || journal.accepts_edits() {
         return false;

@@ -36,7 +36,7 @@ impl StartCheck {
     /// node is enough, because this node can have forgotten only edits from before its start.
     pub(super) async fn learn_commits(&self, journal: &Journal) {
         let mut responded = BTreeSet::new();
-        while journal.wants_peer_commits() && journal.status().is_formatted() {
+        while journal.peers.wants_commits() && journal.status().is_formatted() {
             let addresses = self.0.addresses().await;
             let missing = addresses.iter().map(ToString::to_string);
             let polls =
@@ -56,7 +56,7 @@ impl StartCheck {
         let peer = polled.compare(false).nodes.pop().filter(|peer| peer.state.is_ok())?;
         let own = journal.status();
         if let Some(txid) = trusted_commit(&peer, own.info?.namespace_id, own.last_writer_epoch)
-            && journal.record_peer_commit(txid)
+            && journal.peers.record_commit(txid)
             && txid > own.highest_written
         {
             info!(journal = %journal.id(), "{address} reports transaction {txid}, which this node \

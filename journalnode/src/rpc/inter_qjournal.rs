@@ -128,7 +128,7 @@ pub(super) async fn call_extension(
             let journal = journal.await?;
             journal.test_disk().await.map_err(|failure| exception(journal.id(), &failure))?;
         }
-        DELAY_READS_METHOD => journal.await?.delay_writer_reads(),
+        DELAY_READS_METHOD => journal.await?.writer.delay_reads(),
         _ => return Err(CallError::NoSuchMethod),
     }
     encode(Ok(JsonProto::default()))
@@ -144,12 +144,12 @@ async fn journal_report(
     // Building the report queries the free space, which may block if the disk hangs.
     let reported = Arc::clone(&journal);
     let read = move || {
-        let backup = reported.backup().unwrap_or_default();
+        let backup = reported.backup.latest().unwrap_or_default();
         (report(&reported), reported.last_finalized(), backup)
     };
     let (mut report, last_finalized, backup) = spawn_blocking(read).await.unwrap_or_default();
     let own = failed_parts(node, &journal).await;
-    let archiver = journal.archiver_start_failure().map_or(backup.failed_parts, |one| vec![one]);
+    let archiver = journal.backup.start_failure().map_or(backup.failed_parts, |one| vec![one]);
     report.node.web_address = Some(http.url.as_str().into());
     let status = journal.status();
     let (silence, connection_age) = journal.writer_watch().ages(Instant::now()).unzip();

@@ -252,7 +252,7 @@ impl QJournalProtocol {
         if let Some(delay) = journal.recovery_delay(prepare.segment) {
             sleep(delay).await;
         }
-        let committed_txid = prepared.committed_txid.max(journal.peer_commit());
+        let committed_txid = prepared.committed_txid.max(journal.peers.committed_txid());
         Ok(PrepareRecoveryResponseProto {
             segment_state: prepared.segment.map(wire::segment_state_proto),
             accepted_in_epoch: prepared.accepted_in.map(|epoch| epoch.0 as u64),
@@ -304,7 +304,7 @@ impl QJournalProtocol {
     ) -> Result<GetJournaledEditsResponseProto, CallError> {
         let journal = self.find(&request.jid, request.name_service_id.as_deref()).await?;
         let since = wire::txid(request.since_tx_id);
-        journal.admit_read(by, client).await;
+        journal.writer.admit_read(by, client).await;
         let edits = journal.edits_from(since, request.max_txns).await;
         let edits = edits.map_err(|error| exception(journal.id(), &error))?;
         let edit_log = (edits.count > 0).then_some(edits.edit_log);
@@ -316,7 +316,7 @@ impl QJournalProtocol {
         if let Ok(report) = serde_json::from_str::<ArchiverStartReport>(&request.json) {
             let journal = JournalIdProto { identifier: report.journal };
             let journal = self.find(&journal, report.nameservice.as_deref()).await?;
-            journal.record_archiver_start_failure(&report.start_failure);
+            journal.backup.record_start_failure(&report.start_failure);
             return Ok(JsonProto::default());
         }
         let ArchiveReport { journal, nameservice, archive, snapshot_failure, failed_parts } =
@@ -328,7 +328,7 @@ impl QJournalProtocol {
             })?;
         let journal =
             self.find(&JournalIdProto { identifier: journal }, nameservice.as_deref()).await?;
-        journal.record_backup(ArchiverStatus { archive, snapshot_failure, failed_parts }).await;
+        journal.backup.record(ArchiverStatus { archive, snapshot_failure, failed_parts }).await;
         Ok(JsonProto::default())
     }
 

@@ -52,7 +52,7 @@ pub(super) struct Rejoining {
 impl Rejoining {
     /// Starts a rejoin, and clears the progress that an earlier rejoin has reported.
     pub(super) fn start(journal: &Journal, generation: Generation, is_automatic: bool) -> Self {
-        journal.clear_rejoin_status();
+        journal.catch_up.clear_rejoin_status();
         journal.metrics().back_filled(0, 0);
         Self {
             generation,
@@ -71,11 +71,13 @@ impl Rejoining {
         journal: &Arc<Journal>,
         settle: Duration,
     ) {
-        if let Some(refusal) = journal.creation_refusal() {
+        if let Some(refusal) = journal.creation.refusal() {
             return journal.failed_parts.set(REJOIN_PART, refusal);
         }
-        journal.verify_rejoin_permit();
-        journal.failed_parts.record(REJOIN_PART, journal.accept_rejoin_request().as_ref().err());
+        journal.creation.verify_rejoin_permit();
+        journal
+            .failed_parts
+            .record(REJOIN_PART, journal.creation.accept_rejoin_request().as_ref().err());
         if !self.is_allowed(journal) {
             self.await_permit(journal);
         } else if self.started.elapsed() >= settle {
@@ -90,7 +92,7 @@ impl Rejoining {
     }
 
     pub(super) fn is_allowed(&self, journal: &Journal) -> bool {
-        self.is_automatic || journal.has_rejoin_permit()
+        self.is_automatic || journal.creation.has_rejoin_permit()
     }
 
     /// Forgets the fetched segments, because the next permit may be for another disk.
@@ -102,7 +104,7 @@ impl Rejoining {
              is mounted. If the disk was replaced or emptied, run `journalnode rejoin`",
             journal.files().root().display()
         );
-        journal.clear_rejoin_status();
+        journal.catch_up.clear_rejoin_status();
         self.log_change(journal, text);
     }
 
@@ -162,9 +164,9 @@ impl Rejoining {
             }
             info!(journal = %id, "back-filling {segment} ({done} of {} fetched so far)",
                 counted(total, "segment"));
-            journal.note_rejoin(format!("back-filling {segment}"));
+            journal.catch_up.note_rejoin(format!("back-filling {segment}"));
             if !fetch_from_any(peers, journal, agreement, reports, *segment).await {
-                journal.note_rejoin(format!(
+                journal.catch_up.note_rejoin(format!(
                     "cannot fetch {segment} from any peer; see the JournalNode's log"
                 ));
                 return false;
@@ -177,7 +179,7 @@ impl Rejoining {
 
     async fn rejoin(&mut self, journal: &Arc<Journal>, rejoin: &Rejoin) {
         // The disk may have changed during the downloads.
-        journal.verify_rejoin_permit();
+        journal.creation.verify_rejoin_permit();
         if !self.is_allowed(journal) {
             return self.await_permit(journal);
         }
@@ -192,12 +194,12 @@ impl Rejoining {
         if let Err(error) = journal.blocking().run(|| journal.files().remove_sync_dir()) {
             warn!(journal = %journal.id(), "cannot remove edits.sync: {error}");
         }
-        journal.note_rejoined();
+        journal.catch_up.note_rejoined();
     }
 
     fn wait(&mut self, journal: &Journal, why: &RejoinBlocked) {
         if matches!(why, RejoinBlocked::InProgress(_)) {
-            journal.note_rejoin_awaits_roll();
+            journal.catch_up.note_rejoin_awaits_roll();
         }
         self.log_once(
             journal,
@@ -206,7 +208,7 @@ impl Rejoining {
     }
 
     fn log_once(&mut self, journal: &Journal, text: String) {
-        journal.note_rejoin(text.clone());
+        journal.catch_up.note_rejoin(text.clone());
         self.log_change(journal, text);
     }
 

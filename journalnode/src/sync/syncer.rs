@@ -52,7 +52,7 @@ impl Syncer<'_> {
         loop {
             let Some(journal) = members.journal.upgrade() else { return };
             // The journal may have been formatted and emptied again since the previous round.
-            let generation = journal.generation();
+            let generation = journal.catch_up.generation();
             rejoining.take_if(|rejoining| rejoining.generation != generation);
             let mut pause = self.options.interval;
             if !journal.status().is_formatted() {
@@ -67,7 +67,7 @@ impl Syncer<'_> {
                 pause = self.options.interval;
                 journal.failed_parts.clear(REJOIN_PART);
                 // A permit may have been accepted just as the journal was formatted.
-                journal.drop_rejoin_permit();
+                journal.creation.drop_rejoin_permit();
                 // Create `edits.sync` in every round, because a rejoin or a `/tmp` cleaner may have
                 // removed it.
                 if create_sync_dir(&journal) {
@@ -78,7 +78,7 @@ impl Syncer<'_> {
                     }
                 }
             }
-            let wanted = journal.sync_wanted();
+            let wanted = journal.catch_up.sync_wanted();
             drop(journal);
             is_woken = timeout(pause, wanted).await.is_ok();
             if is_woken && let Some(journal) = members.journal.upgrade() {
@@ -93,7 +93,7 @@ impl Syncer<'_> {
     /// Runs one round with one peer (`JournalNodeSyncer.syncWithJournalAtIndex`).
     async fn sync_with(&self, journal: &Arc<Journal>, index: usize) {
         let Some(peer) = self.peers.all.get(index) else { return };
-        let generation = journal.generation();
+        let generation = journal.catch_up.generation();
         let ours = journal.read(|state, facts| engine::manifest(state, facts, FIRST, false)).await;
         let ours = match ours {
             Ok(manifest) => manifest.logs,
@@ -220,11 +220,11 @@ impl Syncers {
         let is_unavailable = |journal: &Arc<Journal>| {
             let synced = self.synced(journal);
             let is_alone = synced.is_alone.load(Relaxed) && !synced.trigger.is_running();
-            is_alone || journal.creation_refusal().is_some()
+            is_alone || journal.creation.refusal().is_some()
         };
         if !self.options.enabled || journal.is_some_and(is_unavailable) {
             RejoinMode::Unavailable
-        } else if self.options.rejoin || journal.is_some_and(|it| it.has_rejoin_permit()) {
+        } else if self.options.rejoin || journal.is_some_and(|it| it.creation.has_rejoin_permit()) {
             RejoinMode::Allowed
         } else {
             RejoinMode::OnCommand

@@ -64,6 +64,11 @@ impl JournalFiles {
         Self { disk, layout: Arc::new(Layout::new(root)) }
     }
 
+    /// Returns the disk that holds the files.
+    pub fn disk(&self) -> Arc<dyn Disk> {
+        Arc::clone(&self.disk)
+    }
+
     /// Returns the journal's directory: the parent of `current`.
     pub fn root(&self) -> &Path {
         &self.layout.root
