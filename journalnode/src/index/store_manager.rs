@@ -126,8 +126,10 @@ impl StoreManager {
                 ));
             }
         }
-        // This detects a store with invalid keys.
-        entries.journals()?;
+        // These reads reveal a damaged store before the index is reported as ready.
+        for journal in entries.journals()? {
+            entries.checkpoints(&journal)?;
+        }
         Ok(entries)
     }
 

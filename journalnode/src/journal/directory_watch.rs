@@ -1,38 +1,77 @@
-//! Finds the external changes that a directory's timestamp does not reveal.
+//! The timestamps of a journal's directory, which reveal most external changes.
 //!
 //! A recorded timestamp also covers an external change that happened during the journal's own
 //! change, or within the same tick of the file system's clock. Each recorded timestamp is therefore
 //! followed by a check of the files. The check runs in the background, because a roll must not wait
 //! for the listing of a large directory.
 
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::{Relaxed, SeqCst};
-use std::time::Duration;
+use std::time::SystemTime;
 
-use hadoop_process::task;
-use journalnode_log::engine::Failure;
-use tokio::sync::{MutexGuard, watch};
-use tokio::time::{sleep, timeout};
+use journalnode_log::storage::JournalFiles;
+use parking_lot::Mutex;
+use tokio::sync::watch;
 
-use super::{Blocking, Journal, Owner};
+use super::owner::RateLimitedLog;
+use super::shared_state::SharedState;
 
-/// The time between recording a timestamp and checking the files. It must exceed one tick of the
-/// file system's clock, which is a whole second on some file systems.
-const CHECK_INTERVAL: Duration = Duration::from_secs(2);
-
-/// How long a reader waits for the owner lock in order to pick up an external change.
-const READER_LOCK_TIMEOUT: Duration = Duration::from_secs(1);
-
-#[derive(Debug, Default)]
+/// What a journal knows about the changes in its directory.
+#[derive(Debug)]
 pub(super) struct DirectoryWatch {
+    files: JournalFiles,
+    /// The last known change times of `current/` and `paxos/`.
+    known_changes: Mutex<[Option<SystemTime>; 2]>,
     is_started: AtomicBool,
     check_requests: watch::Sender<()>,
     /// Whether the holder of the owner lock is adding, renaming or removing files.
     is_changing: AtomicBool,
+    pub(super) failure_log: RateLimitedLog,
 }
 
 impl DirectoryWatch {
+    pub(super) fn new(files: JournalFiles) -> Self {
+        Self {
+            files,
+            known_changes: Mutex::default(),
+            is_started: AtomicBool::new(false),
+            check_requests: watch::Sender::default(),
+            is_changing: AtomicBool::new(false),
+            failure_log: RateLimitedLog::default(),
+        }
+    }
+
+    /// Whether `current/` or `paxos/` changed since this journal last read it.
+    ///
+    /// While a segment is open, `paxos/` is not checked, which saves a system call per batch. A
+    /// writer starts a segment only after a majority has finalized the recovered segment, so the
+    /// records in `paxos/` are obsolete by then.
+    pub(super) fn was_changed(&self, state: &SharedState) -> bool {
+        let known = *self.known_changes.lock();
+        let is_writing = state.read().open.is_some();
+        if is_writing { self.files.changed_at() != known[0] } else { self.files.changes() != known }
+    }
+
+    /// Records the current timestamps of `current/` and `paxos/`, so that the changes made so far
+    /// are not mistaken for external changes.
+    pub(super) fn note_change(&self) {
+        self.note_changes(self.files.changes());
+    }
+
+    pub(super) fn note_changes(&self, changes: [Option<SystemTime>; 2]) {
+        *self.known_changes.lock() = changes;
+        self.request_check();
+    }
+
+    /// Returns the requests for background checks to the first caller, and `None` to later callers.
+    pub(super) fn take_check_requests(&self) -> Option<watch::Receiver<()>> {
+        (!self.is_started.swap(true, Relaxed)).then(|| self.check_requests.subscribe())
+    }
+
+    pub(super) fn is_own_change_running(&self) -> bool {
+        self.is_changing.load(SeqCst)
+    }
+
     pub(super) fn request_check(&self) {
         self.check_requests.send_replace(());
     }
@@ -49,71 +88,5 @@ pub(super) struct OwnChangeGuard<'a>(&'a DirectoryWatch);
 impl Drop for OwnChangeGuard<'_> {
     fn drop(&mut self) {
         self.0.is_changing.store(false, SeqCst);
-    }
-}
-
-impl Journal {
-    /// Acquires the owner lock for a reader that has seen a new timestamp. Returns `None` if the
-    /// journal's own change explains the timestamp, or if the lock holder is stuck.
-    pub(super) async fn lock_for_reader(&self) -> Option<MutexGuard<'_, Owner>> {
-        match self.owner.try_lock() {
-            Ok(owner) => Some(owner),
-            Err(_) if self.directory_watch.is_changing.load(SeqCst) => None,
-            Err(_) => timeout(READER_LOCK_TIMEOUT, self.owner.lock()).await.ok(),
-        }
-    }
-
-    /// Starts the background checks, unless they are running or the disk is simulated. The task
-    /// exits when the journal is dropped.
-    pub(crate) fn watch_directory(self: &Arc<Self>) {
-        let DirectoryWatch { is_started, check_requests, .. } = &self.directory_watch;
-        if self.options.blocking == Blocking::Inline || is_started.swap(true, Relaxed) {
-            return;
-        }
-        let (journal, mut requests) = (Arc::downgrade(self), check_requests.subscribe());
-        requests.mark_changed();
-        task::spawn(async move {
-            while requests.changed().await.is_ok() {
-                sleep(CHECK_INTERVAL).await;
-                let Some(journal) = journal.upgrade() else { return };
-                if journal.check_directory().await.is_err() {
-                    requests.mark_changed();
-                }
-            }
-        });
-    }
-
-    /// Compares the directory with the state. The directory is listed without the owner lock.
-    async fn check_directory(&self) -> Result<(), Failure> {
-        let version = {
-            let mut owner = self.owner.lock().await;
-            if !self.restore_deleted(&mut owner)? {
-                self.directory_watch.request_check();
-                return Ok(());
-            }
-            // Purged segments would be mistaken for added files. Their deletion requests a check.
-            if !matches!(&*owner, Owner::Serving(storage) if !storage.has_purged_segments()) {
-                return Ok(());
-            }
-            self.segments_version()
-        };
-        let is_different = self.options.blocking.run(|| {
-            self.files.contents().is_ok_and(|(info, segments)| {
-                let state = self.state();
-                info != state.info || segments != *state.segments
-            })
-        });
-        if !is_different {
-            return Ok(());
-        }
-        let mut owner = self.owner.lock().await;
-        // If the journal changed its segments during the listing, another check follows.
-        if self.segments_version() == version
-            && matches!(*owner, Owner::Serving(_))
-            && self.restore_deleted(&mut owner)?
-        {
-            self.reread(&mut owner).await?;
-        }
-        Ok(())
     }
 }

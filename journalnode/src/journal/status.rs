@@ -8,7 +8,6 @@ use journalnode_log::storage::PREALLOCATION_BYTES;
 use journalnode_log::storage::disk::{Disk, RealDisk};
 use journalnode_log::types::{Epoch, JournalId, SegmentFile, StorageInfo, TxId};
 use rustix::fs::statvfs;
-use tokio::sync::watch;
 
 use super::{Blocking, Journal, Running, Writer};
 use crate::metrics::ScrubMetrics;
@@ -133,49 +132,6 @@ impl JournalStatus {
     }
 }
 
-/// The last written transaction of a journal.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Progress {
-    /// The last transaction that readers may see. 0 in an empty journal.
-    pub highest_written: TxId,
-}
-
-impl Progress {
-    fn from_state(state: &State) -> Self {
-        Self { highest_written: state.highest_written }
-    }
-}
-
-impl Default for Progress {
-    fn default() -> Self {
-        Self { highest_written: TxId(0) }
-    }
-}
-
-impl Journal {
-    /// Subscribes to the journal's progress. Changes are published once they are durable, and
-    /// consecutive changes may be merged.
-    pub fn progress(&self) -> watch::Receiver<Progress> {
-        // Subscribe before reading the state, so that no later commit is missed.
-        let listener = self.progress.subscribe();
-        self.publish_progress();
-        listener
-    }
-
-    /// Publishes the progress of the journal to its subscribers, if any. The state must not be
-    /// locked.
-    pub(super) fn publish_progress(&self) {
-        if self.progress.receiver_count() == 0 {
-            return;
-        }
-        // Read the state inside the closure, so that an older value never replaces a newer one.
-        self.progress.send_if_modified(|published| {
-            let now = Progress::from_state(&self.state());
-            std::mem::replace(published, now) != now
-        });
-    }
-}
-
 /// A summary of a journal that is enough to detect changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct JournalSummary {
@@ -192,7 +148,7 @@ pub(crate) struct JournalSummary {
 impl Journal {
     /// Returns a summary of the current state. The call is cheap.
     pub(crate) fn summary(&self) -> JournalSummary {
-        let state = self.state();
+        let state = self.state.read();
         let segments = &state.segments;
         JournalSummary {
             files: (segments.len(), segments.first().copied(), segments.last().copied()),
@@ -203,12 +159,13 @@ impl Journal {
 
     /// Returns the edits files, oldest first.
     pub(crate) fn segments(&self) -> Vec<SegmentFile> {
-        self.state().segments.iter().copied().collect()
+        self.state.read().segments.iter().copied().collect()
     }
 
     /// Returns the newest finalized segment, with the age of its file. This call may block.
     pub(crate) fn last_finalized(&self) -> Option<FinalizedSegment> {
-        let file = self.state().segments.iter().rfind(|file| !file.is_in_progress()).copied()?;
+        let file =
+            self.state.read().segments.iter().rfind(|file| !file.is_in_progress()).copied()?;
         let path = self.status().directory.join("current").join(file.to_string());
         let written = path.metadata().and_then(|metadata| metadata.modified()).ok();
         Some(FinalizedSegment {
@@ -220,7 +177,7 @@ impl Journal {
 
     /// Returns the namespace; `None` if the journal is not formatted.
     pub(crate) fn namespace(&self) -> Option<StorageInfo> {
-        self.state().info.clone()
+        self.state.read().info.clone()
     }
 }
 
@@ -228,18 +185,18 @@ impl Journal {
 impl Journal {
     /// Returns the finalized segments, oldest first.
     pub fn finished_segments(&self) -> Vec<SegmentFile> {
-        let state = self.state();
+        let state = self.state.read();
         state.segments.iter().filter(|file| !file.is_in_progress()).copied().collect()
     }
 
     /// Returns a counter that increases whenever a segment is added or removed.
     pub(crate) fn segments_version(&self) -> u64 {
-        self.state().segments.version()
+        self.state.read().segments.version()
     }
 
     /// Returns the scrubber's metrics for this journal.
     pub fn scrub_metrics(&self) -> &ScrubMetrics {
-        &self.scrub_metrics
+        &self.events.metrics.scrub
     }
 
     /// Returns the setting that selects the thread for blocking disk calls.
@@ -247,14 +204,9 @@ impl Journal {
         self.options.blocking
     }
 
-    /// Sets the reason why an empty journal cannot rejoin yet.
-    pub(crate) fn note_rejoin(&self, waiting_for: String) {
-        *self.rejoin.lock() = Some(waiting_for);
-    }
-
     pub(super) fn rejoin_progress(&self) -> Option<RejoinProgress> {
-        let waiting_for = self.rejoin.lock().clone()?;
-        let [segments, needed] = self.metrics.back_fill();
+        let waiting_for = self.catch_up.rejoin_obstacle()?;
+        let [segments, needed] = self.events.metrics.back_fill();
         Some(RejoinProgress { waiting_for, segments, needed })
     }
 }

@@ -1,18 +1,14 @@
-mod reach;
-
 use std::net::SocketAddr;
-use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, SystemTime};
 
 use hadoop_health::model::Standing;
-use journalnode_log::engine::{Effect, Failure, Refusal};
+use journalnode_log::engine::{Failure, self};
 use journalnode_log::types::Epoch;
 use parking_lot::MutexGuard;
-use tokio::time::Instant;
-use tracing::{info, warn};
+use tokio::time::{Instant, timeout, timeout_at};
+use tracing::warn;
 
 use super::Journal;
-use super::history_event::HistoryKind;
 use super::writer_watch::{Writer, WriterWatch};
 
 /// A request that waits at least this long for the owner lock is logged.
@@ -27,14 +23,19 @@ impl Journal {
     /// Records a request from a writer with this epoch. The request counts as answered when the
     /// returned value is dropped. Requests from fenced writers are ignored.
     pub(crate) fn track_request(&self, by: SocketAddr, epoch: Epoch) -> TrackedRequest<'_> {
-        if epoch < self.state().last_promised_epoch {
+        if epoch < self.state.read().last_promised_epoch {
             return TrackedRequest(None);
         }
         let gap = self.writer_watch().record_request(by, epoch, Instant::now(), SystemTime::now());
         if let Some(gap) = gap {
-            self.metrics.times().gaps.record(gap);
+            self.events.metrics.times().gaps.record(gap);
         }
         TrackedRequest(Some(self))
+    }
+
+    /// Delays a batch that would continue the claimed segment, until the claim is decided.
+    pub(crate) async fn await_claim(&self, batch: &engine::Journal) {
+        self.writer.claim.await_decision(batch, &self.state).await;
     }
 
     /// Sets the time at which the process started serving. The writer's silence is measured from
@@ -51,10 +52,10 @@ impl Journal {
     /// Returns what this node observes of the journal's writer.
     pub(crate) fn writer_signs(&self) -> WriterSigns {
         let (had_writer, segment_open) = {
-            let state = self.state();
+            let state = self.state.read();
             (state.last_promised_epoch > Epoch(0), state.open.is_some())
         };
-        let left_out = self.out_of_step.load(Relaxed);
+        let left_out = self.writer.is_excluded();
         let watch = self.writer_watch();
         let left_whole = watch.left_whole();
         let silent_for = watch.silent_for(Instant::now());
@@ -72,9 +73,9 @@ impl Journal {
         requested_at: std::time::Instant,
     ) {
         let Some(by) = by else { return };
-        self.metrics.times().waits.record(waited);
+        self.events.metrics.times().waits.record(waited);
         if waited >= SLOW_WAIT_THRESHOLD
-            && let Some(unreported) = self.waiting.slow_turns.report(std::time::Instant::now())
+            && let Some(unreported) = self.owner.slow_turns.report(std::time::Instant::now())
         {
             warn!(journal = %self.id, peer = %by, "this node was slow, not the writer: a request \
                 waited {waited:.1?} for other work on this journal to finish, and completed after \
@@ -83,7 +84,7 @@ impl Journal {
     }
 
     pub(crate) fn writer_watch(&self) -> MutexGuard<'_, WriterWatch> {
-        self.writer_watch.lock()
+        self.writer.watch()
     }
 }
 
@@ -135,8 +136,6 @@ impl WriterSigns {
     }
 }
 
-const OUT_OF_SYNC: &str = "org.apache.hadoop.hdfs.qjournal.protocol.JournalOutOfSyncException";
-
 /// Detects that the writer has excluded this node. A NameNode excludes a node that missed a write
 /// until it starts the next segment (HDFS-15060). Only the NameNode's requests reveal this: first a
 /// batch that does not continue this node's log, then heartbeats when the NameNode flushes.
@@ -144,9 +143,7 @@ impl Journal {
     /// Records that a request has failed. Only a batch that does not continue this node's log marks
     /// the node as excluded, so the requests of a fenced writer have no effect.
     pub(crate) fn refused_writer(&self, failure: &Failure) {
-        if failure.java_class() == OUT_OF_SYNC
-            || matches!(failure, Failure::Refused(Refusal::NotWriterEpoch { .. }))
-        {
+        if matches!(failure, Failure::Refused(refusal) if refusal.is_out_of_sync()) {
             self.note_out_of_step();
         }
     }
@@ -159,33 +156,67 @@ impl Journal {
         self.note_out_of_step();
     }
 
-    pub(super) fn note_step(&self, effect: &Effect) {
-        self.abandon_claim_after(effect);
-        let has_previous_segment = {
-            let mut watch = self.writer_watch();
-            let left_whole = watch.left_whole();
-            watch.note(effect, Instant::now());
-            left_whole
-        };
-        let Effect::OpenSegment { first, .. } = effect else { return };
-        if self.out_of_step.swap(false, Relaxed) {
-            info!(journal = %self.id, "this node is back in sync with the writer");
-            self.record_event(HistoryKind::InStep, None);
-        }
-        if !has_previous_segment && first.0 > 1 {
-            self.catch_up.sync_wanted.notify_one();
-        }
+    fn note_out_of_step(&self) {
+        self.state.write().withhold_uncommitted();
+        self.writer.note_exclusion(&self.events, &self.catch_up);
+    }
+}
+
+/// How long to wait for the first edit of a new segment. A NameNode writes that edit immediately
+/// after starting the segment.
+const FIRST_EDIT_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Tells whether this node takes part in the writer's quorum.
+impl Journal {
+    /// Whether a segment is open and nothing indicates that the writer has excluded this node.
+    pub(crate) fn accepts_edits(&self) -> bool {
+        self.has_usable_segment() && !self.writer_watch().is_resuming
     }
 
-    fn note_out_of_step(&self) {
-        self.state_mut().withhold_uncommitted();
-        let was_out_of_step = self.out_of_step.swap(true, Relaxed);
-        self.catch_up.roll_wanted.notify_one();
-        if !was_out_of_step {
-            warn!(journal = %self.id, "the writer has excluded this node. The exclusion will end \
-                at the next edit log roll, unless the previous log line reports another cause");
-            self.record_event(HistoryKind::OutOfStep, None);
-        }
+    /// Whether this node may continue the previous process's segment, but still waits for its
+    /// peers' confirmation or for the writer's new connection.
+    pub(crate) fn is_resuming(&self) -> bool {
+        self.writer.claim.epoch().is_some()
+            || self.has_usable_segment() && self.writer_watch().is_resuming
+    }
+
+    fn has_usable_segment(&self) -> bool {
+        self.state.read().open.is_some() && !self.writer.is_excluded()
+    }
+
+    /// Whether another edit arrives within `gap` after the last edit, which proves that a writer
+    /// exists and uses this node.
+    pub(crate) async fn receives_edits_within(&self, gap: Duration) -> bool {
+        let Some(last_edit) = self.writer_watch().last_edit else { return false };
+        let mut progress = self.progress();
+        let before = progress.borrow().highest_written;
+        let advanced = progress.wait_for(|progress| progress.highest_written > before);
+        timeout_at(last_edit + gap, advanced).await.is_ok()
+    }
+
+    /// Whether a writer may need this node for its quorum. Unlike
+    /// [`accepts_edits`](Self::accepts_edits), this is also true during a roll or a failover.
+    pub(crate) fn may_be_in_quorum(&self) -> bool {
+        let (is_usable, is_open) = {
+            let state = self.state.read();
+            (state.info.is_some() && state.out_of_service.is_none(), state.open.is_some())
+        };
+        is_usable
+            && !self.writer.is_excluded()
+            && (is_open || self.is_resuming() || self.writer().is_some())
+    }
+
+    /// Waits for the first edit of a segment that is being started.
+    pub(crate) async fn await_first_edit(&self) {
+        // The request that holds the owner lock may not have added the new segment to the state
+        // yet.
+        drop(self.owner.turn().await);
+        // Only committed segments are fetched, and this node learns that the previous segment is
+        // committed from the first edit of the new segment.
+        let Some(first) = self.state.read().open.map(|open| open.first) else { return };
+        let mut progress = self.progress();
+        let has_first_edit = progress.wait_for(|progress| progress.highest_written >= first);
+        let _ = timeout(FIRST_EDIT_TIMEOUT, has_first_edit).await;
     }
 }
 

@@ -2,6 +2,7 @@
 //! transaction. The module does no I/O of its own; it reads files through [`ReadAt`].
 
 mod batch;
+mod checksums;
 mod decode;
 mod edits_reader;
 mod fields;
@@ -12,6 +13,8 @@ pub mod opcodes;
 pub mod operation;
 mod records;
 mod scan;
+#[cfg(test)]
+mod search_tests;
 mod survey;
 #[cfg(test)]
 mod tests;
@@ -30,6 +33,6 @@ pub use frame::ReadAt;
 pub use op_decoder::{BadOp, OpDecoder, agreed_prefix, checksum};
 pub use opcodes::opcode_name;
 pub use records::{Damage, HeaderFault, Record, Records};
-pub use scan::{Checkpoint, Scan, ScanError, Tail, scan, scan_from};
+pub use scan::{Checkpoint, Scan, ScanError, Tail, scan};
 pub use survey::{Defect, Survey, survey};
 pub use verify::{Extent, SegmentError, verify};

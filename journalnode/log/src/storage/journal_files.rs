@@ -10,9 +10,9 @@ use super::small_files::sync_parent;
 use super::upgrade::remove_if_there;
 use super::{layout, paxos_file, small_files, version_file};
 use crate::editlog;
-use crate::editlog::{Checkpoint, EditsError, EditsReader, Position, ReadAt, Scan, Survey};
+use crate::editlog::{EditsError, EditsReader, Position, ReadAt, Scan, Survey};
 use crate::engine::cache::CachedEdits;
-use crate::engine::{EditsQuery, ScanTarget, Tail};
+use crate::engine::{EditsQuery, ScanTarget};
 use crate::types::{Epoch, PaxosRecord, SegmentFile, StorageInfo, TxId};
 
 /// Read access to a journal's directory. This type also writes the files that are not part of the
@@ -29,6 +29,8 @@ pub struct JournalFiles {
 pub struct OpenedSegment {
     /// The file's name.
     pub name: String,
+    /// Whether the segment is in progress, so that the file may end in padding.
+    pub is_in_progress: bool,
     /// The length of the file when it was opened, in bytes.
     pub len: u64,
     /// The open file.
@@ -60,6 +62,11 @@ impl JournalFiles {
     /// Creates a view of the files in `root`, which need not exist.
     pub fn new(disk: Arc<dyn Disk>, root: PathBuf) -> Self {
         Self { disk, layout: Arc::new(Layout::new(root)) }
+    }
+
+    /// Returns the disk that holds the files.
+    pub fn disk(&self) -> Arc<dyn Disk> {
+        Arc::clone(&self.disk)
     }
 
     /// Returns the journal's directory: the parent of `current`.
@@ -136,18 +143,6 @@ impl JournalFiles {
             .map_err(|error| StorageError::scan(&path, error))
     }
 
-    /// Finds the end of an edits file without rereading the part before the checkpoint.
-    pub fn scan_from(
-        &self,
-        target: ScanTarget,
-        checkpoint: Checkpoint,
-    ) -> Result<Tail, StorageError> {
-        let path = self.target_path(target)?;
-        let file = self.disk.open(&path, OpenMode::Read)?;
-        editlog::scan_from(file.as_ref(), checkpoint)
-            .map_err(|error| StorageError::scan(&path, error))
-    }
-
     fn target_path(&self, target: ScanTarget) -> Result<PathBuf, DiskError> {
         match target {
             ScanTarget::Segment(file) => layout::path_of(self.disk.as_ref(), &self.layout, file),
@@ -187,8 +182,9 @@ impl JournalFiles {
     /// Opens an edits file to send it.
     pub fn open_segment(&self, file: SegmentFile) -> Result<OpenedSegment, StorageError> {
         let name = layout::name_of(self.disk.as_ref(), &self.layout, file)?;
+        let is_in_progress = file.is_in_progress();
         let file = self.disk.open(&self.layout.current.join(&name), OpenMode::Read)?;
-        Ok(OpenedSegment { name, len: file.len_bytes()?, file })
+        Ok(OpenedSegment { name, is_in_progress, len: file.len_bytes()?, file })
     }
 
     /// Reads the stored report of an archiver.
@@ -278,6 +274,7 @@ impl JournalFiles {
         let opened = self.disk.open(&path, OpenMode::Read)?;
         Ok(OpenedSegment {
             name: path.display().to_string(),
+            is_in_progress: file.is_in_progress(),
             len: opened.len_bytes()?,
             file: opened,
         })

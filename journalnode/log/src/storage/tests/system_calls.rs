@@ -66,7 +66,7 @@ fn a_lock_on_a_removed_file_is_taken_again() {
 
 #[test]
 fn an_io_error_is_none_of_the_tolerated_errors() {
-    let error = DiskError::new("sync", Path::new("/journal"), Errno::IO);
+    let error = DiskError::new(DiskOperation::Sync, Path::new("/journal"), Errno::IO);
     assert!(!error.is_unsupported());
     assert!(!error.is_denied());
     assert!(!error.is_already_exists());
