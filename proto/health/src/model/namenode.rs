@@ -412,15 +412,6 @@ pub enum Fact {
     Setting(&'static str),
 }
 
-/// The implementation of a JournalNode or a controller.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Implementation {
-    /// Hadoop's JournalNode or ZKFC.
-    Hadoop,
-    /// `journalnode` or `zkfc-rs`.
-    Rust,
-}
-
 /// The failover controller of a NameNode.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ControllerInfo {

@@ -46,15 +46,6 @@ pub(super) fn label(address: &str) -> &str {
     if is_number { host } else { host.split('.').next().unwrap_or(host) }
 }
 
-/// Joins words as in `nn1`, `nn1 and nn2` or `nn1, nn2 and nn3`.
-pub(super) fn list(words: &[String], last: &str) -> String {
-    match words {
-        [] => String::new(),
-        [only] => only.clone(),
-        [rest @ .., end] => format!("{} {last} {end}", rest.join(", ")),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

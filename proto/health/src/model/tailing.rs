@@ -37,17 +37,6 @@ impl Default for TailingPolicy {
     }
 }
 
-/// The newest finalized segment of a JournalNode.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct FinalizedSegment {
-    /// The last transaction.
-    pub last_txid: u64,
-    /// The first transaction.
-    pub first_txid: u64,
-    /// The time since the segment was finalized. Hadoop's JournalNode does not report it.
-    pub age_ms: Option<u64>,
-}
-
 /// A NameNode that stays below a segment that it should have loaded by now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TailingDelay {

@@ -36,6 +36,11 @@ pub struct Overview {
     pub notes: Vec<String>,
 }
 
+impl Overview {
+    /// The method of `ZKFCProtocol` that returns the overview collected by a controller.
+    pub const METHOD: &'static str = "getOverview";
+}
+
 /// The ZooKeeper ensemble.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ZooKeeper {
@@ -168,65 +173,3 @@ pub struct Journal {
     pub archive: Option<Archive>,
 }
 
-/// One JournalNode.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct JournalNode {
-    /// `host:port` of the node's RPC server.
-    pub address: Text,
-    /// The verdict on the node; `None` if it was not polled. This key has too few values for all
-    /// verdicts: an excluded node that lacks transactions is given as lagging, and a resuming node
-    /// as excluded.
-    #[serde(default, with = "state_key")]
-    pub state: Option<Polled<SyncState>>,
-    /// The exact verdict on a node that has responded. Release 0.2.0 does not send it.
-    #[serde(default, deserialize_with = "known_value", skip_serializing_if = "Option::is_none")]
-    pub sync_state: Option<SyncState>,
-    /// What the node itself observes of its writer. Hadoop's JournalNode does not report that, but
-    /// is shown as `awaiting-writer` if its metrics indicate no open segment.
-    #[serde(default, deserialize_with = "known_value")]
-    pub standing: Option<Standing>,
-    /// Why the node's state is not `ok`.
-    pub reason: Option<Text>,
-    /// Whether the node is Hadoop's JournalNode.
-    pub java: Option<bool>,
-    /// The node's last transaction.
-    pub last_txid: Option<u64>,
-    /// The number of committed transactions that the node lacks.
-    pub lag_txns: Option<u64>,
-    /// The median sync latency over the last minute.
-    pub sync_p50_micros: Option<u64>,
-    /// The 99th percentile of the sync latency over the last minute.
-    pub sync_p99_micros: Option<u64>,
-    /// The free space on the node's disk.
-    pub free_bytes: Option<u64>,
-    /// The node refuses to start a segment if its free space is below this threshold.
-    pub reserve_bytes: Option<u64>,
-    /// When the node last wrote a batch, if it has written one since it started.
-    pub last_write_ms: Option<u64>,
-    /// The time at which these values were read, if they are not from the current poll.
-    #[serde(default)]
-    pub as_of_ms: Option<u64>,
-    /// The promised epoch. The node rejects writers with a lower epoch.
-    #[serde(default)]
-    pub promised_epoch: Option<u64>,
-    /// The URL of the node's web server: `http://host:port` or `https://host:port`.
-    #[serde(default)]
-    pub web_address: Option<Text>,
-    /// Whether the node's state is unknown because the polling user may not read it.
-    #[serde(default)]
-    pub access_denied: bool,
-}
-
-impl JournalNode {
-    /// Describes the node's disk if it has no room for another segment.
-    pub fn full_disk(&self) -> Option<String> {
-        full_disk(self.free_bytes, self.reserve_bytes)
-    }
-}
-
-/// Reads a value that only a later release knows as `None`, so that the other fields stay readable.
-fn known_value<'de, D: Deserializer<'de>, T: DeserializeOwned>(
-    deserializer: D,
-) -> Result<Option<T>, D::Error> {
-    Ok(T::deserialize(serde_json::Value::deserialize(deserializer)?).ok())
-}

@@ -61,6 +61,15 @@ fn harmless(c: char) -> char {
     }
 }
 
+/// Joins words as in `nn1`, `nn1 and nn2` or `nn1, nn2 and nn3`.
+pub(super) fn list(words: &[String], last: &str) -> String {
+    match words {
+        [] => String::new(),
+        [only] => only.clone(),
+        [rest @ .., end] => format!("{} {last} {end}", rest.join(", ")),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
