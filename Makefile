@@ -47,7 +47,7 @@ crates:
 
 # Checks that `cargo test -p CRATE` compiles. In a workspace build, one crate can enable a feature that another lacks.
 each-crate:
-	for crate in hadoop-proto hadoop-process hadoop-conf hadoop-security hadoop-ipc hadoop-health gss-credentials shared-heaps journalnode-log journalnode-client journalnode-backup journalnode-changes journalnode failover journalnode-test-support; do \
+	for crate in hadoop-proto hadoop-process hadoop-conf hadoop-security hadoop-ipc hadoop-peers hadoop-health gss-credentials shared-heaps journalnode-log journalnode-client journalnode-backup journalnode-changes journalnode failover journalnode-test-support; do \
 	  $(CARGO) check --package $$crate --all-targets --quiet || exit; \
 	done
 

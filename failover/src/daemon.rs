@@ -8,11 +8,11 @@ use std::time::Duration;
 
 use anyhow::Context;
 use hadoop_conf::HostPort;
-use hadoop_health::model::FailedParts;
 use hadoop_ipc::kerberos::{Service, controller_auth};
 use hadoop_ipc::server::{
     Protocol, Server, ServerOptions, authorize_protocols, disable_call_threads,
 };
+use hadoop_peers::state::FailedParts;
 use hadoop_process::daemon::StopSignal;
 use hadoop_process::host::ports::{self, ZKFC};
 use hadoop_process::supervisor::{Supervisor, Watchdog};

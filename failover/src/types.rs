@@ -1,6 +1,6 @@
 //! The names and states that all parts of the controller share.
 
-use hadoop_health::ha_service::NameNodeState;
+use hadoop_peers::ha_service::NameNodeState;
 use hadoop_proto::hdfs::ActiveNodeInfo;
 use hadoop_proto::{DecodeError, Message, decode};
 use thiserror::Error;

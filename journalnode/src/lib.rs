@@ -47,6 +47,7 @@ pub mod logging;
 pub mod metrics;
 pub mod node;
 pub mod overview;
+mod report;
 pub(crate) mod restart;
 pub mod rpc;
 pub mod scrub;

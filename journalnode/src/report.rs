@@ -1,3 +1,12 @@
+//! What this node reports about a journal. Its peers and the controllers base decisions on the
+//! report, and the overview displays it.
+
+use hadoop_peers::state::{JournalNode, JournalReport, SyncState};
+use hadoop_process::tools::time::now_ms;
+use journalnode_log::types::TxId;
+
+use crate::journal::Journal;
+
 /// Returns this node's report on a journal. Reading the free space can block if the disk hangs.
 pub(crate) fn report(journal: &Journal) -> JournalReport {
     let status = journal.reported_status();

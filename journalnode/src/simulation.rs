@@ -6,9 +6,10 @@ use std::sync::Arc;
 
 use anyhow::Result;
 use hadoop_conf::{Configuration, HostPort};
-use hadoop_health::configured::ConfiguredJournal;
-use hadoop_health::stop::{QuorumProbe, StopCheck};
-use hadoop_health::web::Credentials;
+use hadoop_health::stop::StopCheck;
+use hadoop_peers::configured::ConfiguredJournal;
+use hadoop_peers::restart::QuorumProbe;
+use hadoop_peers::web::Credentials;
 
 use crate::node::JournalNode;
 use crate::restart::RestartCoordinator;

@@ -7,9 +7,9 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use hadoop_health::model::SyncState;
 use hadoop_health::overview::{Nameservice, Overview};
-use system_tests::cluster::{Load, Cluster};
+use hadoop_peers::state::SyncState;
+use system_tests::cluster::{Cluster, Load};
 use system_tests::hadoop::FailoverControllerKind::{self, Java, Rust};
 use system_tests::hadoop::{
     FENCE_BY_COMMAND, FailoverController, JournalNode, JournalNodeKind, KeyStores, NameNode,

@@ -5,8 +5,8 @@ use std::net::SocketAddrV4;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use hadoop_health::model::SyncState;
-use hadoop_health::overview::{JournalNode, Overview};
+use hadoop_health::overview::Overview;
+use hadoop_peers::state::{JournalNode, SyncState};
 use rustix::process::Signal;
 use system_tests::cluster::{Cluster, Load};
 use system_tests::hadoop::FailoverControllerKind::{Java, Rust};

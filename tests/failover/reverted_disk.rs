@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use hadoop_conf::HostPort;
-use hadoop_health::file_system::FileSystemClient;
 use hadoop_ipc::client::{ClientError, Identity};
+use hadoop_peers::file_system::FileSystemClient;
 use system_tests::cluster::{JournalDisk, UserHosts, UserProcess};
 use system_tests::hadoop::Site;
 use system_tests::inspect::JournalDir;

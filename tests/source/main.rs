@@ -8,6 +8,7 @@ mod features;
 mod ignored;
 mod imports;
 mod metrics;
+mod monitoring;
 mod simulated;
 
 use std::fs;
@@ -42,11 +43,12 @@ fn shown(path: &Path) -> String {
 }
 
 /// The crates of the product, with their sources.
-const CRATES: [(&str, &str); 11] = [
+const CRATES: [(&str, &str); 12] = [
     ("hadoop_process", "proto/process/src"),
     ("hadoop_conf", "proto/conf/src"),
     ("hadoop_security", "proto/security/src"),
     ("hadoop_ipc", "proto/ipc/src"),
+    ("hadoop_peers", "proto/peers/src"),
     ("hadoop_health", "proto/health/src"),
     ("journalnode_log", "journalnode/log/src"),
     ("journalnode_client", "journalnode/client/src"),

@@ -18,6 +18,7 @@ fn simulated_code_does_not_bypass_the_simulation() {
     let files =
         SIMULATED_FOLDERS.iter().flat_map(|folder| files_below(&source.join(folder), ".rs"));
     let files = files.chain(files_below(&root().join("journalnode/src/restart"), ".rs"));
+    let files = files.chain(files_below(&root().join("proto/peers/src/restart"), ".rs"));
     let files = files.chain(files_below(&root().join("proto/health/src/stop"), ".rs"));
     for file in files.chain([source.join("daemon.rs")]).filter(|file| !file.ends_with("tests.rs")) {
         let text = fs::read_to_string(&file).unwrap();

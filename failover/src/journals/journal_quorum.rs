@@ -5,11 +5,11 @@ use futures_util::future::try_join_all;
 use futures_util::stream::FuturesUnordered;
 use hadoop_conf::journal_nodes::SharedJournal;
 use hadoop_conf::{HostPort, QuorumJournalUri, majority};
-use hadoop_health::journal_client::{JournalNodeClient, Q_JOURNAL_PROTOCOL};
-use hadoop_health::model::TEST_DISK_METHOD;
-use hadoop_health::refusal::{is_not_formatted, is_stale_epoch};
 use hadoop_ipc::client::ClientError;
 use hadoop_ipc::net::resolve;
+use hadoop_peers::journal_client::{JournalNodeClient, Q_JOURNAL_PROTOCOL};
+use hadoop_peers::refusal::{is_not_formatted, is_stale_epoch};
+use hadoop_peers::state::TEST_DISK_METHOD;
 use hadoop_proto::hdfs::NamespaceInfoProto;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 

@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use hadoop_health::model::{ShutdownPhase, SyncState};
-use hadoop_health::overview::JournalReport;
 use hadoop_ipc::client::Target;
+use hadoop_peers::state::{JournalReport, ShutdownPhase, SyncState};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 

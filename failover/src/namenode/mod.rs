@@ -15,7 +15,7 @@ mod transition;
 pub use client::CallOptions;
 pub(crate) use client::{BoundedClient, rpc_target};
 pub use fault::{Fault, FaultKind};
-pub(crate) use hadoop_health::model::Suspension;
+pub(crate) use hadoop_peers::state::Suspension;
 pub use health::{HealthMonitor, HealthReport};
 pub(crate) use health::{ReportedRelease, TimedOutCheck};
 pub(crate) use namespace::{NAMENODE_PROTOCOL, namespace_info};

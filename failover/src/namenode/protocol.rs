@@ -1,8 +1,8 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use hadoop_health::ha_service::{HA_PROTOCOL, monitor_health, service_status};
 use hadoop_ipc::client::{Disconnected, Target, with_sasl_in_call_timeout};
+use hadoop_peers::ha_service::{HA_PROTOCOL, monitor_health, service_status};
 use hadoop_proto::common::{
     HaRequestSource, HaStateChangeRequestInfoProto, TransitionToActiveRequestProto,
     TransitionToActiveResponseProto, TransitionToStandbyRequestProto,

@@ -2,9 +2,9 @@ use std::io::{self, ErrorKind};
 use std::time::Duration;
 
 use hadoop_conf::HostPort;
-use hadoop_health::web::HttpClient;
 use hadoop_ipc::client::Target;
 use hadoop_ipc::net::Destination;
+use hadoop_peers::web::HttpClient;
 use http_body_util::BodyExt;
 use hyper::body::Incoming;
 use hyper::http::uri::InvalidUri;

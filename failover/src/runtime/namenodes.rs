@@ -2,9 +2,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use hadoop_health::web::Credentials;
 use hadoop_ipc::call::class_name;
 use hadoop_ipc::client::Target;
+use hadoop_peers::web::Credentials;
 use hadoop_process::task;
 use parking_lot::Mutex;
 use tokio::time::Instant;

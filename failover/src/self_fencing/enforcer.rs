@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hadoop_health::model::{FailedParts, PartFailure};
+use hadoop_peers::state::{FailedParts, PartFailure};
 use hadoop_process::tools::time::now_ms;
 use parking_lot::Mutex;
 use rustix::process::Signal;

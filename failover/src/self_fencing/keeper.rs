@@ -15,7 +15,7 @@ use anyhow::Context;
 use futures_util::future::join_all;
 use hadoop_conf::QuorumJournalUri;
 use hadoop_conf::journal_nodes::SharedJournal;
-use hadoop_health::model::PartFailure;
+use hadoop_peers::state::PartFailure;
 use hadoop_process::task;
 use parking_lot::Mutex;
 use rustix::io::Errno;

@@ -20,7 +20,7 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-use hadoop_health::model::FailedParts;
+use hadoop_peers::state::FailedParts;
 use hadoop_process::task;
 use rustix::fs::{OFlags, fcntl_setfl};
 use tokio::sync::watch;

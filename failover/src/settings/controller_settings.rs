@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use hadoop_conf::nameservices::{namenode_ids, shared_journal};
 use hadoop_conf::{ConfError, Configuration, Environment, Fallbacks, HostPort, QuorumJournalUri};
-use hadoop_health::model::PartFailure;
 use hadoop_ipc::kerberos::KerberosOptions;
+use hadoop_peers::state::PartFailure;
 use hadoop_security::{ADMINISTRATORS, RpcService, note_group_mapping};
 use thiserror::Error;
 

@@ -5,8 +5,8 @@ use hadoop_conf::keys::NAMESERVICES;
 use hadoop_conf::nameservices::internal_nameservices;
 use hadoop_conf::{Configuration, Environment, GenericOptions};
 use hadoop_health::model::NameserviceInfo;
-use hadoop_health::web::Credentials;
 use hadoop_ipc::kerberos::{KerberosError, Login};
+use hadoop_peers::web::Credentials;
 use hadoop_process::logging::without_error_codes;
 use hadoop_security::{Authentication, simple_user};
 

@@ -5,10 +5,12 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, bail};
 use clap::Args;
 use hadoop_conf::is_majority_lost;
-use hadoop_health::file_system::roll_edits;
-use hadoop_health::model::{NameNodeState, NameserviceInfo, Readiness, SyncState};
-use hadoop_health::namenode::NameNodePages;
+use hadoop_health::model::{NameserviceInfo, Readiness};
 use hadoop_ipc::client::ClientError;
+use hadoop_peers::file_system::roll_edits;
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::namenode::NameNodePages;
+use hadoop_peers::state::SyncState;
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::terminal::line;
 use serde_json::json;
@@ -251,7 +253,7 @@ async fn warm_up(
             rolled = Some(Instant::now());
             let address = rpc_target(&active.service_address);
             let failed = |error: ClientError| {
-                format!("cannot roll the edit log: {}", hadoop_health::reason(&error))
+                format!("cannot roll the edit log: {}", hadoop_peers::reason(&error))
             };
             roll_edits(address, calls.identity.clone()).await.map_err(failed)?;
         }
@@ -272,7 +274,7 @@ fn progress(text: impl std::fmt::Display) {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_health::model::{JournalNodeInfo, PollError, PollErrorKind};
+    use hadoop_peers::state::{JournalNodeInfo, PollError, PollErrorKind};
 
     use super::*;
     use crate::monitor::cluster::tests::{healthy, nn1_down};

@@ -4,10 +4,8 @@ use std::io::{self, Write};
 use std::time::Duration;
 
 use clap::Args;
-use hadoop_health::model::{
-    Archive, Condition, Health, Level, NameNodeInfo, NameserviceInfo, PollError, PollErrorKind,
-    Polled, Readiness,
-};
+use hadoop_health::model::{Condition, Health, Level, NameNodeInfo, NameserviceInfo, Readiness};
+use hadoop_peers::state::{Archive, PollError, PollErrorKind, Polled};
 use hadoop_process::logging::without_error_codes;
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::table::{self, Cell, shown};
@@ -416,7 +414,8 @@ fn member(members: &Members, member: &Member) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_health::model::{Implementation, PollErrorKind, Verdict};
+    use hadoop_health::model::Verdict;
+    use hadoop_peers::state::{Implementation, PollErrorKind};
 
     use super::*;
     use crate::tools::cluster::tests::{healthy, nn1_down};

@@ -4,7 +4,7 @@ use anyhow::{Context, bail};
 use hadoop_conf::nameservices::{SharedEditsError, internal_nameservices};
 use hadoop_conf::{Configuration, QuorumJournalUri, own_journal};
 
-use hadoop_health::configured::ConfiguredJournal;
+use hadoop_peers::configured::ConfiguredJournal;
 
 /// The JournalNodes of one journal.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -10,10 +10,10 @@ use axum::http::uri::Scheme;
 use futures_util::future::join_all;
 use hadoop_conf::nameservices::{internal_nameservices, shared_edits_dir};
 use hadoop_conf::{Configuration, Fallbacks};
-use hadoop_health::model::FailedParts;
-use hadoop_health::web::Credentials;
 use hadoop_ipc::kerberos::{Service, journal_auth};
 use hadoop_ipc::server::{Server, ServerOptions, authorize_protocols};
+use hadoop_peers::state::FailedParts;
+use hadoop_peers::web::Credentials;
 use hadoop_process::supervisor::{Supervisor, Watchdog};
 use hadoop_security::{
     CachedGroups, GroupMapping, RpcService, SystemGroups, check_daemon_groups,

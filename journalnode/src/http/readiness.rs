@@ -8,7 +8,7 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::{Response, StatusCode};
 use axum::response::IntoResponse;
-use hadoop_health::model::Standing;
+use hadoop_peers::state::Standing;
 use hadoop_process::logging::without_error_codes;
 use journalnode_log::storage::disk::RealDisk;
 use journalnode_log::storage::{JournalFiles, StorageError};

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use hadoop_health::web::root_cause;
+use hadoop_peers::web::root_cause;
 use hadoop_process::logging::without_error_codes;
 use hadoop_proto::inspect::v1::inspect_client::InspectClient as Grpc;
 use hadoop_proto::inspect::v1::{

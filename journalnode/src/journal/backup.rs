@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hadoop_health::model::{ArchiverStatus, PartFailure};
+use hadoop_peers::state::{ArchiverStatus, PartFailure};
 use journalnode_log::storage::JournalFiles;
 use journalnode_log::storage::disk::Blocking;
 use journalnode_log::types::JournalId;

@@ -33,7 +33,7 @@ use catch_up::CatchUp;
 use creation::CreationGate;
 use directory_watch::DirectoryWatch;
 use events::EventRecorder;
-use hadoop_health::model::FailedParts;
+use hadoop_peers::state::FailedParts;
 use journalnode_client::fetch::SegmentFetcher;
 use journalnode_log::engine::cache::EditsCache;
 use journalnode_log::engine::{

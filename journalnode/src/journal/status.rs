@@ -1,8 +1,7 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime};
 
-use hadoop_health::model::{FinalizedSegment, Standing};
-use hadoop_health::overview;
+use hadoop_peers::state::{FinalizedSegment, Standing, full_disk};
 use journalnode_log::engine::{SegmentDamage, State};
 use journalnode_log::storage::PREALLOCATION_BYTES;
 use journalnode_log::storage::disk::{Disk, RealDisk};
@@ -113,10 +112,7 @@ impl JournalStatus {
     /// Queries the free space, and returns a description of the problem if the disk has no room for
     /// another segment.
     pub fn full_disk(&self) -> Option<String> {
-        let free_bytes = self.free_space_bytes();
-        let reserve_bytes = Some(self.required_bytes());
-        let node = overview::JournalNode { free_bytes, reserve_bytes, ..Default::default() };
-        node.full_disk()
+        full_disk(self.free_space_bytes(), Some(self.required_bytes()))
     }
 
     /// Returns how long this journal has made no progress: the age of the unfinished disk operation

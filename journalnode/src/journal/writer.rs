@@ -1,8 +1,8 @@
 use std::net::SocketAddr;
 use std::time::{Duration, SystemTime};
 
-use hadoop_health::model::Standing;
-use journalnode_log::engine::{Failure, self};
+use hadoop_peers::state::Standing;
+use journalnode_log::engine::{self, Failure};
 use journalnode_log::types::Epoch;
 use parking_lot::MutexGuard;
 use tokio::time::{Instant, timeout, timeout_at};

@@ -3,7 +3,7 @@ use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use hadoop_health::model::{Hours, JournalNodeHours};
+use hadoop_peers::state::{Hours, JournalNodeHours};
 use hadoop_process::tools::time::now_ms;
 use journalnode_log::engine::EditsSource;
 use parking_lot::Mutex;

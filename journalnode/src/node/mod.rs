@@ -10,7 +10,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use hadoop_health::model::{FailedParts, ShutdownPhase};
+use hadoop_peers::state::{FailedParts, ShutdownPhase};
 use journalnode_client::fetch::SegmentFetcher;
 use journalnode_log::engine::Failure;
 use journalnode_log::storage::disk::Disk;

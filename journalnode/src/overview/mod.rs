@@ -12,23 +12,22 @@ use std::time::Duration;
 use futures_util::future::{join_all, select_ok};
 use hadoop_conf::Configuration;
 use hadoop_conf::nameservices::internal_nameservices;
-use hadoop_health::journal_client::Caller;
-use hadoop_health::model::{
-    ClusterInfo, EnsembleInfo, Hours, JournalInfo, NameserviceInfo, PollError, PollErrorKind,
-    SyncState,
-};
-use hadoop_health::overview::{JournalNode, JournalReport, Overview, Response};
-use hadoop_health::poll::{ClusterAccess, NameservicePoller, Reader, judge_cluster};
+use hadoop_health::model::{ClusterInfo, EnsembleInfo, NameserviceInfo};
+use hadoop_health::overview::{Overview, Response};
+use hadoop_health::poll::{NameservicePoller, judge_cluster};
 use hadoop_health::poll_cache::PollCache;
-use hadoop_health::web::Credentials;
 use hadoop_ipc::client::Identity;
+use hadoop_peers::journal_client::Caller;
+use hadoop_peers::poller::{ClusterAccess, Reader};
+use hadoop_peers::state::{Hours, JournalInfo, PollError, PollErrorKind};
+use hadoop_peers::web::Credentials;
 use hadoop_process::tools::time::now_ms;
-use journalnode_log::types::TxId;
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 
 use crate::journal::Journal;
 use crate::node;
+use crate::report::report;
 
 /// The number of controllers from which an overview is requested at the same time. Each of them
 /// polls every NameNode of the federation.

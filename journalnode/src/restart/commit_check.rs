@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use hadoop_health::stop::QuorumProbe;
+use hadoop_peers::restart::QuorumProbe;
 use journalnode_log::engine::CommitVerdict;
 use tokio::time::sleep;
 use tracing::warn;

@@ -4,10 +4,10 @@
 use std::time::Duration;
 
 use hadoop_conf::Configuration;
-use hadoop_health::configured::ConfiguredJournal;
-use hadoop_health::model::{Sources, SyncState};
-use hadoop_health::poll::{ClusterAccess, JournalPoller};
-use hadoop_health::stop::NameNodes;
+use hadoop_peers::configured::ConfiguredJournal;
+use hadoop_peers::poller::{ClusterAccess, JournalPoller};
+use hadoop_peers::restart::NameNodes;
+use hadoop_peers::state::{Sources, SyncState};
 use tokio::time::{Instant, timeout_at};
 
 use crate::journal::Journal;

@@ -2,8 +2,8 @@
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use hadoop_health::model::SyncState;
-use hadoop_health::stop::QuorumProbe;
+use hadoop_peers::restart::QuorumProbe;
+use hadoop_peers::state::SyncState;
 use parking_lot::Mutex;
 
 use crate::sync::RejoinMode;

@@ -7,11 +7,11 @@
 //! the safety argument.
 //!
 //! [`quorum`] and [`schedule`] make the decisions without I/O. [`writer_monitor`] and
-//! [`hadoop_health::stop`] collect the evidence. The other modules act on the decisions.
+//! [`hadoop_peers::restart`] collect the evidence. The other modules act on the decisions.
 //!
 //! A node is in sync if it has the newest writer's in-progress segment, and no other node has more
 //! edits in that segment. All tools use this rule, which is in
-//! `proto/health/src/model/journal.rs`. Hadoop's JournalNode does not report whether it has an
+//! `proto/peers/src/state/journal.rs`. Hadoop's JournalNode does not report whether it has an
 //! in-progress segment. Such a node is assumed to have the segment if the node has written a batch
 //! since it started, and if its writer epoch equals its promised epoch. The node's last transaction
 //! ID is read from its edit log manifest, because Hadoop caches its metrics for 10 s.
@@ -34,4 +34,4 @@ mod start_check;
 mod writer_monitor;
 
 pub(crate) use coordinator::{RestartCoordinator, RestartOptions};
-pub(crate) use hadoop_health::poll::ClusterAccess;
+pub(crate) use hadoop_peers::poller::ClusterAccess;

@@ -3,8 +3,8 @@
 //! be outdated. The writer may stop at any moment.
 
 use hadoop_conf::HostPort;
-use hadoop_health::model::{ShutdownPhase, SyncState};
-use hadoop_health::stop::{QuorumState, WriterState, quorum};
+use hadoop_peers::restart::{QuorumState, WriterState, quorum};
+use hadoop_peers::state::{ShutdownPhase, SyncState};
 use stateright::{Checker, Model, Property};
 
 use super::quorum::WriterEvidence;

@@ -2,8 +2,8 @@
 //! does no I/O.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
-use hadoop_health::model::SyncState;
-use hadoop_health::stop::{Member, QuorumState, WriterState};
+use hadoop_peers::restart::{Member, QuorumState, WriterState};
+use hadoop_peers::state::SyncState;
 use journalnode_log::engine::{CommitVerdict, LastBatch};
 
 /// What a stopping node has last found out about the writer of a journal.
@@ -127,8 +127,8 @@ impl RestartRules for QuorumState {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_health::model::{PollError, PollErrorKind};
-    use hadoop_health::stop::quorum;
+    use hadoop_peers::restart::quorum;
+    use hadoop_peers::state::{PollError, PollErrorKind};
     use journalnode_log::types::{Epoch, TxId};
 
     use super::SyncState::{InSync, Lagging, NotFormatted, Resuming};

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hadoop_health::stop::{
+use hadoop_peers::restart::{
     NameNodes, Purpose, QuorumProbe, QuorumState, REACH_TIMEOUT, WriterReach,
 };
 use tokio::time::{Instant, sleep, timeout};

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hadoop_conf::HostPort;
-use hadoop_health::stop::{
+use hadoop_peers::restart::{
     Member, NameNodes, Purpose, QuorumProbe, QuorumState, RollError, TestFinding, WriterReach,
     WriterState,
 };

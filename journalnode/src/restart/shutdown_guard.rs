@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::{join_all, select_all};
-use hadoop_health::model::ShutdownPhase;
-use hadoop_health::stop::{Member, NameNodes, QuorumProbe, QuorumState};
+use hadoop_peers::restart::{Member, NameNodes, QuorumProbe, QuorumState};
+use hadoop_peers::state::ShutdownPhase;
 use hadoop_process::task;
 use journalnode_log::types::TxId;
 use rand::Rng;

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use hadoop_conf::Configuration;
-use hadoop_health::configured::ConfiguredJournal;
-use hadoop_health::model::JournalNodeInfo;
-use hadoop_health::poll::{ClusterAccess, JournalPoller};
+use hadoop_peers::configured::ConfiguredJournal;
+use hadoop_peers::poller::{ClusterAccess, JournalPoller};
+use hadoop_peers::state::JournalNodeInfo;
 use journalnode_log::types::{Epoch, TxId};
 use tokio::time::sleep;
 use tracing::info;

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use hadoop_health::stop::NameNodes;
+use hadoop_peers::restart::NameNodes;
 use tokio::sync::watch;
 
 use super::quorum::WriterEvidence;

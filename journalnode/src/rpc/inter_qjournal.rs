@@ -6,11 +6,11 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use hadoop_health::model::{
-    DELAY_READS_METHOD, JournalPartFailures, PartFailure, RestartReport, TEST_DISK_METHOD,
-};
-use hadoop_health::overview::JournalReport;
 use hadoop_ipc::server::{Call, CallError, Protocol, ProtocolDescriptor, decode_request};
+use hadoop_peers::state::{
+    DELAY_READS_METHOD, JournalPartFailures, JournalReport, PartFailure, RestartReport,
+    TEST_DISK_METHOD,
+};
 use hadoop_process::task::spawn_blocking;
 use hadoop_proto::JsonProto;
 use hadoop_proto::hdfs::{RemoteEditLogManifestProto, RemoteEditLogProto, StorageInfoProto};
@@ -26,7 +26,7 @@ use super::{encode, exception, find, read};
 use crate::http::HttpListener;
 use crate::journal::Journal;
 use crate::node::JournalNode;
-use crate::overview::report;
+use crate::report::report;
 use crate::sync::RejoinMode;
 
 /// `InterQJournalProtocol`: requests between JournalNodes.

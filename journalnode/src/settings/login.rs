@@ -1,11 +1,11 @@
 use std::path::PathBuf;
 
 use hadoop_conf::Configuration;
-use hadoop_health::journal_client::Caller;
-use hadoop_health::web::{Credentials, KerberosLogin};
 use hadoop_ipc::client::Identity;
 use hadoop_ipc::kerberos::{KerberosOptions, Login};
 use hadoop_ipc::sasl::QopMask;
+use hadoop_peers::journal_client::Caller;
+use hadoop_peers::web::{Credentials, KerberosLogin};
 use hadoop_process::host::names::HostNames;
 use hadoop_security::{
     Authentication, PrincipalPattern, RpcService, SecurityError, port_protection, simple_user,

@@ -19,9 +19,9 @@ use std::time::Duration;
 
 use hadoop_conf::nameservices::{internal_nameservices, suffixed_key};
 use hadoop_conf::{ConfError, Configuration, Fallbacks, TimeUnit};
-use hadoop_health::web::Credentials;
 use hadoop_ipc::kerberos::KerberosOptions;
 use hadoop_ipc::server::ServerOptions;
+use hadoop_peers::web::Credentials;
 use hadoop_process::host::names::SystemHostNames;
 use hadoop_security::{NameError, SecurityError};
 use journalnode_log::storage::StorageOptions;

@@ -3,8 +3,8 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use hadoop_health::web::Credentials;
 use hadoop_ipc::client::{ClientError, Identity, Target};
+use hadoop_peers::web::Credentials;
 use hadoop_process::plural::counted;
 use journalnode_client::fetch::SegmentFetcher;
 use journalnode_log::engine::{self, Rejoin};

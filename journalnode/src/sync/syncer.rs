@@ -7,8 +7,8 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use hadoop_conf::Configuration;
-use hadoop_health::web::Credentials;
 use hadoop_ipc::client::Identity;
+use hadoop_peers::web::Credentials;
 use hadoop_process::plural::counted;
 use hadoop_process::task;
 use journalnode_client::fetch::{FetchError, SegmentFetcher};

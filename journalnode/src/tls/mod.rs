@@ -5,6 +5,6 @@ mod server_tls;
 #[cfg(test)]
 mod tests;
 
-pub use hadoop_health::web::{ClientTls, ClientTlsOptions};
+pub use hadoop_peers::web::{ClientTls, ClientTlsOptions};
 pub use hadoop_security::tls::{HostCheck, IdentitySource, TlsError, TrustSource};
 pub use server_tls::{CipherRules, ServerTls, ServerTlsOptions};

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use hadoop_conf::Configuration;
-use hadoop_health::configured::ConfiguredJournal;
+use hadoop_peers::configured::ConfiguredJournal;
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::terminal::line;
 use journalnode_client::command::{failed, load_conf};

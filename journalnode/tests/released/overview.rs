@@ -1,7 +1,6 @@
 //! A JournalNode relays a controller's overview only if it can parse the overview.
 
-use hadoop_health::model::{JournalNodeInfo, Standing, SyncState};
-use hadoop_health::overview::JournalReport;
+use hadoop_peers::state::{JournalNodeInfo, JournalReport, Standing, SyncState};
 use serde_json::{Value, json};
 use test_support::fixtures::json_fixture;
 use test_support::scripted_server::{ZKFC_PROTOCOL, json_reply, serve};

@@ -7,12 +7,12 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use hadoop_health::web::Credentials;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
 use hadoop_ipc::server::{
     Authorize, Call, CallError, Protocol, ProtocolDescriptor, RpcException, Server, ServerOptions,
     decode_request,
 };
+use hadoop_peers::web::Credentials;
 use hadoop_proto::Message;
 use hadoop_proto::qjournal::*;
 use journalnode::sync::namespace_of_node;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::poll::{ClusterAccess, JournalPoller};
+use crate::poller::{ClusterAccess, JournalPoller};
 use hadoop_conf::journal_nodes::SharedJournal;
 use hadoop_conf::keys::{
     HA_TAIL_EDITS_IN_PROGRESS, IPC_CLIENT_CONNECTION_MAXIDLETIME, NAMENODE_SERVICERPC_ADDRESS,

@@ -1,3 +1,28 @@
+//! The clients for the other servers of a cluster, and the rules on which the daemons' decisions
+//! about those servers rest. The monitoring in `hadoop_health` builds on this crate.
+//!
+//! Each protocol has one client: [`journal_client`] for JournalNodes, [`ha_service`] and
+//! [`file_system`] for NameNodes, and [`web`] for HTTP. The callers choose the timeouts, the retries
+//! and the credentials. [`poller`] reads the [`state`] of a journal's nodes, and [`restart`] decides
+//! from that state whether a roll or a shutdown is safe.
+
+pub mod configured;
+pub mod file_system;
+pub mod ha_service;
+pub mod journal_client;
+pub mod namenode;
+pub mod poll_error;
+pub mod poller;
+pub mod refusal;
+pub mod restart;
+pub mod snapshots;
+pub mod state;
+pub mod web;
+
+use hadoop_ipc::call::class_name::RPC_NO_SUCH_METHOD;
+use hadoop_ipc::client::ClientError;
+use hadoop_process::logging::without_error_codes;
+
 /// Describes an error in one human-readable line.
 pub fn reason(error: &ClientError) -> String {
     match error {

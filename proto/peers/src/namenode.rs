@@ -8,8 +8,9 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::model::{NameNodeState, PollError, Polled, Text};
+use crate::ha_service::NameNodeState;
 use crate::poll_error::of_page;
+use crate::state::{PollError, Polled, Text};
 use crate::web::{Credentials, HttpClient};
 pub use rolling_upgrade::RollingUpgradeStatus;
 
@@ -22,10 +23,12 @@ const CLUSTER_ID: &str = "NameNodeInfo::ClusterId";
 const VERSION: &str = "NameNodeInfo::SoftwareVersion";
 const BLOCK_POOL_ID: &str = "NameNodeInfo::BlockPoolId";
 const SINCE_LAST_LOAD: &str = "FSNamesystem::MillisSinceLastLoadedEdits";
-pub(crate) const LIVE_NODES: &str = "NameNodeInfo::LiveNodes";
+/// The attribute that lists the live DataNodes.
+pub const LIVE_NODES: &str = "NameNodeInfo::LiveNodes";
 const DEAD_NODE_COUNT: &str = "FSNamesystemState::NumDeadDataNodes";
 const ROLLING_UPGRADE: &str = "NameNodeInfo::RollingUpgradeStatus";
-pub(crate) const UPTIME: &str = "java.lang:type=Runtime::Uptime";
+/// The attribute with the uptime of the JVM, in milliseconds.
+pub const UPTIME: &str = "java.lang:type=Runtime::Uptime";
 const QUEUED_DELETIONS: &str = "FSNamesystemState::PendingDeletionBlocks";
 const SAFE_MODE: &str = "NameNodeInfo::Safemode";
 
@@ -40,29 +43,38 @@ pub struct NameNodePages {
 /// The metrics that describe a NameNode's progress.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct NameNodeFigures {
-    pub(crate) since_ms: Option<u64>,
+    /// The time of the last HA transition.
+    pub since_ms: Option<u64>,
     /// The last transaction that the NameNode has written or applied.
     pub last_txid: Option<u64>,
-    pub(crate) checkpoint_txid: Option<u64>,
-    pub(crate) checkpoint_ms: Option<u64>,
+    /// The last transaction of the latest checkpoint.
+    pub checkpoint_txid: Option<u64>,
+    /// The time of the latest checkpoint.
+    pub checkpoint_ms: Option<u64>,
 }
 
 /// The values that each poll reads.
 #[derive(Clone, Debug)]
-pub(crate) struct PolledPages {
-    pub(crate) figures: NameNodeFigures,
+pub struct PolledPages {
+    /// The progress of the NameNode.
+    pub figures: NameNodeFigures,
     /// The safe mode message, which is empty outside safe mode.
-    pub(crate) safe_mode: Option<String>,
-    pub(crate) block_pool_id: Option<Text>,
-    pub(crate) idle_ms: Option<u64>,
-    pub(crate) uptime_ms: Option<u64>,
+    pub safe_mode: Option<String>,
+    /// The ID of the block pool.
+    pub block_pool_id: Option<Text>,
+    /// The time since the NameNode last loaded edits.
+    pub idle_ms: Option<u64>,
+    /// The uptime of the JVM.
+    pub uptime_ms: Option<u64>,
 }
 
 /// The values that do not change while a NameNode runs.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct NameNodeIdentity {
-    pub(crate) cluster_id: Option<Text>,
-    pub(crate) major_version: Option<u32>,
+pub struct NameNodeIdentity {
+    /// The ID of the cluster.
+    pub cluster_id: Option<Text>,
+    /// The major version of Hadoop.
+    pub major_version: Option<u32>,
 }
 
 impl NameNodePages {
@@ -76,7 +88,8 @@ impl NameNodePages {
         self.poll_figures().await.map_err(|error| error.to_string())
     }
 
-    pub(crate) async fn poll(&self) -> Polled<PolledPages> {
+    /// Reads the values that a poll needs.
+    pub async fn poll(&self) -> Polled<PolledPages> {
         let (figures, safe_mode, block_pool_id, idle, uptime) = tokio::join!(
             self.poll_figures(),
             self.text(SAFE_MODE),
@@ -93,14 +106,15 @@ impl NameNodePages {
         })
     }
 
-    pub(crate) async fn may_be_upgrading(&self) -> bool {
+    /// Whether the NameNode may be preparing a rolling upgrade.
+    pub async fn may_be_upgrading(&self) -> bool {
         let status = self.figure(ROLLING_UPGRADE).await;
         status.map_or(true, |status| status.is_some_and(|it| it["createdRollbackImages"] == false))
     }
 
     /// Returns the DataNodes that are in service, each with the age of its last heartbeat in
     /// seconds. The result is `None` while the NameNode starts.
-    pub(crate) async fn datanodes(&self) -> Polled<Option<BTreeMap<Text, u64>>> {
+    pub async fn datanodes(&self) -> Polled<Option<BTreeMap<Text, u64>>> {
         let Some(text) = self.text(LIVE_NODES).await? else { return Ok(None) };
         let nodes: BTreeMap<Text, Value> =
             serde_json::from_str(&text).map_err(|error| of_page(LIVE_NODES, &error.into()))?;
@@ -108,14 +122,15 @@ impl NameNodePages {
         Ok(nodes.map(|(name, node)| Some((name, node["lastContact"].as_u64()?))).collect())
     }
 
-    pub(crate) async fn has_dead_datanodes(&self) -> bool {
+    /// Whether the NameNode is known to count any DataNode as dead.
+    pub async fn has_dead_datanodes(&self) -> bool {
         let count = self.figure(DEAD_NODE_COUNT).await.ok().flatten();
         count.and_then(|count| count.as_u64()) > Some(0)
     }
 
     /// Reads the settings of the running process, which may differ from its site files. The
     /// NameNode has copied the values for its nameservice to the keys without a suffix.
-    pub(crate) async fn settings(&self) -> Polled<BTreeMap<String, String>> {
+    pub async fn settings(&self) -> Polled<BTreeMap<String, String>> {
         self.on_any_server(async |server| {
             // Hadoop 2.7 takes the format from the query, and Hadoop 3 from the Accept header.
             let page = self.http.json_page(&format!("{server}/conf?format=json")).await?;
@@ -130,11 +145,13 @@ impl NameNodePages {
         .await
     }
 
-    pub(crate) async fn role(&self) -> Polled<Option<NameNodeState>> {
+    /// Returns the HA state, which the web server shows to every user.
+    pub async fn role(&self) -> Polled<Option<NameNodeState>> {
         Ok(self.figure(STATE).await?.and_then(|state| serde_json::from_value(state).ok()))
     }
 
-    pub(crate) async fn identity(&self) -> Option<NameNodeIdentity> {
+    /// Returns the cluster ID and the version, if the web server responds.
+    pub async fn identity(&self) -> Option<NameNodeIdentity> {
         let (cluster_id, version) =
             tokio::try_join!(self.text(CLUSTER_ID), self.text(VERSION)).ok()?;
         let major_version = version?.split('.').next()?.parse().ok();
@@ -176,12 +193,13 @@ impl NameNodePages {
         self.text(SAFE_MODE).await.map(Option::unwrap_or_default).map_err(|error| error.to_string())
     }
 
-    pub(crate) async fn text(&self, name: &str) -> Polled<Option<String>> {
+    /// Returns a text attribute of a bean.
+    pub async fn text(&self, name: &str) -> Polled<Option<String>> {
         Ok(self.figure(name).await?.as_ref().and_then(Value::as_str).map(str::to_owned))
     }
 
     /// Returns one attribute of a bean. `name` has the form `BEAN::ATTRIBUTE`.
-    pub(crate) async fn figure(&self, name: &str) -> Polled<Option<Value>> {
+    pub async fn figure(&self, name: &str) -> Polled<Option<Value>> {
         let domain = if name.contains('=') { "" } else { "Hadoop:service=NameNode,name=" };
         let read = async |server| self.http.page(&format!("{server}/jmx?get={domain}{name}")).await;
         Ok(attribute_in(&self.on_any_server(read).await?, name))

@@ -5,9 +5,9 @@ use std::io::{self, ErrorKind};
 use hadoop_ipc::call::class_name::{ACCESS_CONTROL, AUTHORIZATION, RPC_NO_SUCH_PROTOCOL};
 use hadoop_ipc::client::{ClientError, HowClosed};
 
-use crate::model::{PollError, PollErrorKind};
 use crate::reason;
 use crate::refusal::is_busy;
+use crate::state::{PollError, PollErrorKind};
 
 /// Whether a server has refused the caller, by a permission check or by service-level
 /// authorization.
@@ -17,7 +17,7 @@ pub fn is_access_denied(error: &ClientError) -> bool {
 }
 
 /// Classifies a failed RPC.
-pub(crate) fn of_call(error: &ClientError) -> PollError {
+pub fn of_call(error: &ClientError) -> PollError {
     let kind = match error {
         ClientError::Remote(remote) => {
             let (class, message) = (&*remote.exception.class, &remote.exception.message);

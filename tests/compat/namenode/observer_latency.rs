@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use hadoop_conf::HostPort;
-use hadoop_health::file_system::FileSystemClient;
 use hadoop_ipc::client::Identity;
+use hadoop_peers::file_system::FileSystemClient;
 use system_tests::cluster::Cluster;
 use system_tests::hadoop::JournalNodeKind::{self, Java, Rust};
 use system_tests::process::{WorkDir, wait_until};

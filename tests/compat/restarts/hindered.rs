@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use hadoop_conf::HostPort;
-use hadoop_health::file_system::FileSystemClient;
 use hadoop_ipc::client::Identity;
+use hadoop_peers::file_system::FileSystemClient;
 use system_tests::cluster::{Cluster, ClusterBuilder, Loopback};
 use system_tests::hadoop::JournalNodeKind::{Java, Rust};
 use system_tests::hadoop::jmx_bean;

@@ -4,9 +4,9 @@ use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use hadoop_conf::HostPort;
-use hadoop_health::file_system::FileSystemClient;
-use hadoop_health::journal_client::{Caller, JournalNodeClient};
 use hadoop_ipc::client::{ClientError, Identity, Target};
+use hadoop_peers::file_system::FileSystemClient;
+use hadoop_peers::journal_client::{Caller, JournalNodeClient};
 use system_tests::bench::JournalWriter;
 use system_tests::cluster::{Cluster, Load, NAMESERVICE};
 use system_tests::hadoop::{NameNode, jmx_bean};

@@ -3,11 +3,14 @@
 
 use anyhow::{Context, Result, bail, ensure};
 use hadoop_health::model::{
-    ClusterInfo, Election, Implementation, JournalInfo, JournalNodeDetails, JournalNodeInfo, Lock,
-    NameNodeInfo, NameNodeState, Pause, PollError, PollErrorKind, Polled, Readiness, SafeMode,
-    SelfFencing, SyncState, Verdict,
+    ClusterInfo, Election, Lock, NameNodeInfo, Pause, Readiness, SafeMode, SelfFencing, Verdict,
 };
 use hadoop_health::overview::Overview;
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::{
+    Implementation, JournalInfo, JournalNodeDetails, JournalNodeInfo, PollError, PollErrorKind,
+    Polled, SyncState,
+};
 use system_tests::cluster::{NAMENODES, QUORUM};
 
 use super::faults::{Fault, sequences};

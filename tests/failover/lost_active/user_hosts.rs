@@ -7,9 +7,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use hadoop_health::model::SyncState;
 use hadoop_health::overview::Overview;
-use system_tests::cluster::{Load, JOURNALS, NAMENODES, QUORUM, Restart, UserHosts, UserProcess};
+use hadoop_peers::state::SyncState;
+use system_tests::cluster::{JOURNALS, Load, NAMENODES, QUORUM, Restart, UserHosts, UserProcess};
 use system_tests::hadoop::FailoverControllerKind::{Java, Rust};
 use system_tests::hadoop::{JournalNodeKind, Site, http_body};
 use system_tests::inspect::JournalDir;

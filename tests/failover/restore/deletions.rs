@@ -1,7 +1,7 @@
 //! Recovery from an accidental `rm` without downtime.
 
 use anyhow::{Context, Result, ensure};
-use hadoop_health::snapshots::snapshot_bug_warning;
+use hadoop_peers::snapshots::snapshot_bug_warning;
 use system_tests::cluster::{QUORUM, UserProcess};
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::{JournalNodeKind, Release, Site};

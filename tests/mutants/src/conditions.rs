@@ -14,7 +14,7 @@ use crate::copy;
 use crate::edit::{self, Edit};
 
 /// The prefixes of the paths of the decision code.
-const DECISION_CODE: [&str; 9] = [
+const DECISION_CODE: [&str; 10] = [
     "failover/src/election/controller/",
     "failover/src/self_fencing/",
     "failover/src/zookeeper/lease_",
@@ -23,6 +23,7 @@ const DECISION_CODE: [&str; 9] = [
     "failover/src/runtime/peer/mod.rs",
     "failover/src/fence/fencer.rs",
     "journalnode/src/restart/",
+    "proto/peers/src/restart/",
     "proto/health/src/stop/",
 ];
 

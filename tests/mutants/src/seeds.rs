@@ -83,7 +83,15 @@ fn check_decisions(copy: &SourceCopy, mutants: &[Mutant], options: &SeedOptions)
     for (package, suites, flag) in [
         ("failover", &[("failover", ""), ("simulation", "ha::scenarios")][..], None),
         ("journalnode", &[("journalnode", "restart::")], Some("--restarts")),
-        ("proto", &[("hadoop_health", "stop::"), ("journalnode", "restart::")], Some("--restarts")),
+        (
+            "proto",
+            &[
+                ("hadoop_peers", "restart::"),
+                ("hadoop_health", "stop::"),
+                ("journalnode", "restart::"),
+            ],
+            Some("--restarts"),
+        ),
     ] {
         let mut mutants: Vec<_> =
             mutants.iter().filter(|it| it.file.starts_with(package)).collect();

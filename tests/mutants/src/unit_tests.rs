@@ -38,6 +38,7 @@ impl<'a> UnitTests<'a> {
     pub(crate) fn build(copy: &'a SourceCopy, package: &'a str) -> Result<Self> {
         let (directory, command) = match package {
             "simulation" => ("tests/sim", "scripts/sim test"),
+            "hadoop_peers" => ("proto/peers", "cargo test --workspace --exclude simulation"),
             "hadoop_health" => ("proto/health", "cargo test --workspace --exclude simulation"),
             _ => (package, "cargo test --workspace --exclude simulation"),
         };

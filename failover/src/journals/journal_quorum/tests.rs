@@ -4,13 +4,11 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, join_all};
-use hadoop_health::model::SyncState;
-use hadoop_health::model::{RestartReport, ShutdownPhase};
-use hadoop_health::overview::JournalReport;
 use hadoop_ipc::server::{
     Authorize, Call, CallError, Protocol, ProtocolDescriptor, RpcException, Server, ServerOptions,
     decode_request,
 };
+use hadoop_peers::state::{JournalReport, RestartReport, ShutdownPhase, SyncState};
 use hadoop_proto::hdfs::RemoteEditLogProto;
 use hadoop_proto::qjournal::{
     GetEditLogManifestRequestProto, GetEditLogManifestResponseProto, GetJournalStateResponseProto,

@@ -14,9 +14,9 @@ use std::io::ErrorKind::{BrokenPipe, ConnectionReset};
 use std::time::Duration;
 
 use hadoop_conf::HostPort;
-use hadoop_health::model::{PollError, PollErrorKind, Polled};
-use hadoop_health::poll_error::kind_of_connect;
 use hadoop_ipc::net::resolve;
+use hadoop_peers::poll_error::kind_of_connect;
+use hadoop_peers::state::{PollError, PollErrorKind, Polled};
 use tokio::time::timeout;
 use view::role_of;
 

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use hadoop_conf::HostPort;
 use hadoop_health::model::{
-    Health, NameNodeInfo, NameNodeProgress, NameNodeState, NameserviceInfo, Readiness, SafeMode,
+    Health, NameNodeInfo, NameNodeProgress, NameserviceInfo, Readiness, SafeMode,
 };
+use hadoop_peers::ha_service::NameNodeState;
 
 use super::*;
 use crate::types::{ActiveNode, NameNodeId};

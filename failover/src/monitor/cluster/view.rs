@@ -1,7 +1,8 @@
 use std::time::Duration;
 
 use hadoop_conf::{HostPort, majority};
-use hadoop_health::model::{NameserviceInfo, PollError, PollErrorKind};
+use hadoop_health::model::NameserviceInfo;
+use hadoop_peers::state::{PollError, PollErrorKind};
 use itertools::Itertools;
 
 use super::voters::{Membership, Voters};

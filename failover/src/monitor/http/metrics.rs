@@ -1,7 +1,8 @@
 use hadoop_health::model::{
-    ClusterInfo, Condition, ControllerReport, Margins, NameNodeInfo, NameNodeState,
-    NameserviceInfo, PollError, ServiceCheck,
+    ClusterInfo, Condition, ControllerReport, Margins, NameNodeInfo, NameserviceInfo, ServiceCheck,
 };
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::PollError;
 use hadoop_process::prometheus::{Exposition, Labels};
 
 use crate::rpc::Reports;
@@ -329,8 +330,9 @@ mod tests {
     use std::sync::Arc;
 
     use futures_util::future::BoxFuture;
-    use hadoop_health::model::{Archive, FencingTest, PollErrorKind, SafeMode};
+    use hadoop_health::model::{FencingTest, SafeMode};
     use hadoop_health::overview::{Overview, Response};
+    use hadoop_peers::state::{Archive, PollErrorKind};
     use test_support::manual::metrics::{check_section, families, table};
 
     use super::*;

@@ -198,7 +198,7 @@ pub(super) mod tests {
         let mut overview: hadoop_health::overview::Overview = serde_json::from_str(state).unwrap();
         let ns = &mut overview.nameservices[0];
         ns.nameservice = "ns1".into();
-        ns.namenodes[0].state = Some(hadoop_health::model::NameNodeState::Standby);
+        ns.namenodes[0].state = Some(hadoop_peers::ha_service::NameNodeState::Standby);
         let overview = ClusterInfo::from(&overview).judge();
         let paused = ControllerStatus { paused: true, ..standby() };
         let readiness = Readiness::of_controller(&paused, Some(&overview));

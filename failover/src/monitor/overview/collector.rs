@@ -10,17 +10,17 @@ use futures_util::stream::FuturesOrdered;
 use futures_util::{FutureExt, StreamExt};
 use hadoop_conf::keys::NAMESERVICE_ID;
 use hadoop_conf::{Configuration, HostPort};
-use hadoop_health::journal_client::Caller;
 use hadoop_health::model::{
     ClusterInfo, Condition, EnsembleInfo, NameNodeInfo, NameserviceInfo, OngoingFailover, Phases,
-    PollError, PollErrorKind, Polled, Suspension, Text, record_poll,
 };
 use hadoop_health::poll::{
-    ClusterAccess, ControllerPoller, NameservicePoller, Reader, confirmation_time, judge_cluster,
-    with_progress,
+    ControllerPoller, NameservicePoller, confirmation_time, judge_cluster, with_progress,
 };
-use hadoop_health::web::Credentials;
 use hadoop_ipc::net::{is_local_address, resolve};
+use hadoop_peers::journal_client::Caller;
+use hadoop_peers::poller::{ClusterAccess, Reader};
+use hadoop_peers::state::{PollError, PollErrorKind, Polled, Suspension, Text, record_poll};
+use hadoop_peers::web::Credentials;
 use hadoop_process::tools::time::now_ms;
 use tokio::time::sleep;
 
@@ -335,7 +335,7 @@ fn taking_over(election: &ElectionView, info: &NameserviceInfo) -> Option<Ongoin
 
 #[cfg(test)]
 mod tests {
-    use hadoop_health::model::NameNodeState;
+    use hadoop_peers::ha_service::NameNodeState;
 
     use super::*;
     use crate::monitor::cluster::tests::healthy;

@@ -3,10 +3,11 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use hadoop_health::model::{
-    Election, EnsembleInfo, Failover, FirstResponses, Lock, Outcome, Pause, Phases, PollError,
-    PollErrorKind, Polled, ZooKeeperRole, ZooKeeperServerInfo,
+    Election, EnsembleInfo, Failover, Lock, Outcome, Pause, Phases, ZooKeeperRole,
+    ZooKeeperServerInfo,
 };
-use hadoop_health::poll::DenialCache;
+use hadoop_peers::poller::DenialCache;
+use hadoop_peers::state::{FirstResponses, PollError, PollErrorKind, Polled};
 use tokio::sync::Mutex;
 use tokio::time::{sleep, timeout};
 

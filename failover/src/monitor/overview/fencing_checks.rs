@@ -2,7 +2,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hadoop_health::model::{FailedParts, FencingTest, Text};
+use hadoop_health::model::FencingTest;
+use hadoop_peers::state::{FailedParts, Text};
 use hadoop_process::logging::without_error_codes;
 use hadoop_process::tools::time::now_ms;
 use parking_lot::Mutex;

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hadoop_conf::journal_nodes::SharedJournal;
-use hadoop_health::model::{AccessResult, HostFaults, Text};
-use hadoop_health::web::Credentials;
+use hadoop_health::model::HostFaults;
+use hadoop_peers::state::{AccessResult, Text};
+use hadoop_peers::web::Credentials;
 use hadoop_process::task;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};

@@ -12,12 +12,12 @@ mod reporter;
 mod scrapes;
 
 use hadoop_conf::Configuration;
-use hadoop_health::web::{Credentials, KerberosLogin};
 use hadoop_ipc::kerberos::Login;
+use hadoop_peers::web::{Credentials, KerberosLogin};
 
 pub(crate) use collector::{ClusterSnapshot, Collector};
 pub(crate) use fencing_checks::FencingTests;
-pub(crate) use hadoop_health::poll::Reader;
+pub(crate) use hadoop_peers::poller::Reader;
 pub(crate) use observer::Observer;
 pub(crate) use reporter::Reporter;
 

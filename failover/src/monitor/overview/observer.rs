@@ -6,10 +6,11 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use hadoop_health::model::{
-    ClusterInfo, ControllerReport, Failover, NameserviceInfo, Outcome, Phases, Text,
+    ClusterInfo, ControllerReport, Failover, NameserviceInfo, Outcome, Phases,
 };
 use hadoop_health::overview::{Overview, Response};
 use hadoop_health::poll_cache::PollCache;
+use hadoop_peers::state::Text;
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
@@ -131,7 +132,7 @@ impl Reports for Observer {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_health::model::NameNodeState::{Active, Standby};
+    use hadoop_peers::ha_service::NameNodeState::{Active, Standby};
 
     use super::*;
     use crate::monitor::cluster::tests::healthy;

@@ -6,13 +6,13 @@ use std::time::{Duration, Instant};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use hadoop_conf::HostPort;
-use hadoop_health::model::{
-    self as cluster, ClusterInfo, ControllerReport, FailedParts, OngoingFailover, PartFailure,
-};
+use hadoop_health::model::{self as cluster, ClusterInfo, ControllerReport, OngoingFailover};
 use hadoop_health::overview::{Overview, Response};
-use hadoop_health::poll::{NameNodeAddresses, Reader, ServiceProbe};
+use hadoop_health::poll::{NameNodeAddresses, ServiceProbe};
 use hadoop_health::poll_cache::PollCache;
-use hadoop_health::web::Credentials;
+use hadoop_peers::poller::Reader;
+use hadoop_peers::state::{FailedParts, PartFailure};
+use hadoop_peers::web::Credentials;
 use hadoop_process::tools::time::now_ms;
 use parking_lot::Mutex;
 use tokio::time::timeout;

@@ -5,7 +5,7 @@
 //! upgrade by transaction T, a standby that is still in that upgrade after T has therefore missed a
 //! rollback. This evidence does not end when the journal grows.
 
-use hadoop_health::namenode::RollingUpgradeStatus;
+use hadoop_peers::namenode::RollingUpgradeStatus;
 
 /// The rolling upgrade and the last transaction of one NameNode.
 #[derive(Clone, Debug)]

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use hadoop_health::namenode::NameNodePages;
-use hadoop_health::web::Credentials;
+use hadoop_peers::namenode::NameNodePages;
+use hadoop_peers::web::Credentials;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use tracing::info;

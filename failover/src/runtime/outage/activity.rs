@@ -1,6 +1,6 @@
 //! Uses the polls of one NameNode to track when it was last active.
 
-use hadoop_health::refusal::is_busy_message;
+use hadoop_peers::refusal::is_busy_message;
 use tokio::time::Instant;
 
 use crate::namenode::{Fault, FaultKind};

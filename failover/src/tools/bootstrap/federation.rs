@@ -8,9 +8,9 @@ use hadoop_conf::nameservices::{
     NameNodeAddress, internal_nameservices, namenode_rpc_addresses, shared_journal,
 };
 use hadoop_conf::{HostPort, QuorumJournalUri, majority};
-use hadoop_health::journal_client::{Caller, JournalNodeClient};
-use hadoop_health::reason;
-use hadoop_health::web::HttpClient;
+use hadoop_peers::journal_client::{Caller, JournalNodeClient};
+use hadoop_peers::reason;
+use hadoop_peers::web::HttpClient;
 use http_body_util::{BodyExt, Limited};
 use tokio::time::timeout;
 

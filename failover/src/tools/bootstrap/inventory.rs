@@ -4,9 +4,9 @@
 use anyhow::{Context, Result};
 use futures_util::future::join_all;
 use hadoop_conf::journal_nodes::SharedJournal;
-use hadoop_health::journal_client::{Caller, JournalNodeClient};
-use hadoop_health::reason;
 use hadoop_ipc::client::ClientError;
+use hadoop_peers::journal_client::{Caller, JournalNodeClient};
+use hadoop_peers::reason;
 
 use super::plan::{FormatLock, Journals};
 use crate::monitor::cluster::TOOL_REQUEST_TIMEOUT;

@@ -1,10 +1,11 @@
 //! Checks whether a NameNode that has a namespace can start with it.
 
 use anyhow::{Result, bail};
-use hadoop_health::journal_client::Caller;
-use hadoop_health::model::{AccessResult, Sources, StartObstacle};
-use hadoop_health::poll::{ClusterAccess, JournalPoller, Reader};
-use hadoop_health::web::Credentials;
+use hadoop_health::model::StartObstacle;
+use hadoop_peers::journal_client::Caller;
+use hadoop_peers::poller::{ClusterAccess, JournalPoller, Reader};
+use hadoop_peers::state::{AccessResult, Sources};
+use hadoop_peers::web::Credentials;
 
 use super::inventory::Survey;
 use crate::monitor::cluster::{LocalHost, NameDirectories};

@@ -9,7 +9,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use hadoop_conf::keys::{IPC_CLIENT_CONNECT_TIMEOUT, IPC_CLIENT_RPC_TIMEOUT_MS};
 use hadoop_conf::{ConfError, Configuration, TimeUnit};
-use hadoop_health::web::{Credentials, HttpClient};
+use hadoop_peers::web::{Credentials, HttpClient};
 use itertools::Itertools;
 use serde_json::Value;
 use tokio::time::timeout;

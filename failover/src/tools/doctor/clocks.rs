@@ -1,8 +1,8 @@
 use std::time::UNIX_EPOCH;
 
 use futures_util::future::join_all;
-use hadoop_health::model::JournalInfo;
-use hadoop_health::web::{Credentials, HttpClient};
+use hadoop_peers::state::JournalInfo;
+use hadoop_peers::web::{Credentials, HttpClient};
 use hadoop_process::tools::time;
 use tokio::time::timeout;
 

@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use hadoop_conf::Configuration;
-use hadoop_health::file_system::{DirectoryEntry, FileSystemClient};
 use hadoop_health::model::NameserviceInfo;
-use hadoop_health::namenode::NameNodePages;
 use hadoop_health::poll::NameNodeAddresses;
-use hadoop_health::reason;
-use hadoop_health::snapshots::{SNAPSHOT_PREFIX, snapshot_bug_warning};
-use hadoop_health::web::Credentials;
 use hadoop_ipc::client::{ClientError, Identity};
+use hadoop_peers::file_system::{DirectoryEntry, FileSystemClient};
+use hadoop_peers::namenode::NameNodePages;
+use hadoop_peers::reason;
+use hadoop_peers::snapshots::{SNAPSHOT_PREFIX, snapshot_bug_warning};
+use hadoop_peers::web::Credentials;
 use hadoop_process::tools::time::{ago, now_ms};
 
 use super::Finding;

@@ -1,9 +1,8 @@
 use hadoop_conf::keys::SHARED_EDITS_DIR;
 use hadoop_conf::nameservices::{SharedEditsError, shared_journal};
 use hadoop_conf::{Configuration, QuorumJournalUriError};
-use hadoop_health::model::{
-    JournalInfo, JournalNodeInfo, NameserviceInfo, PollError, PollErrorKind, SyncState,
-};
+use hadoop_health::model::NameserviceInfo;
+use hadoop_peers::state::{JournalInfo, JournalNodeInfo, PollError, PollErrorKind, SyncState};
 
 use super::{Finding, SEE_STATUS};
 

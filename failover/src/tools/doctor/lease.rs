@@ -11,8 +11,10 @@ use futures_util::future::join_all;
 use hadoop_conf::HostPort;
 use hadoop_conf::journal_nodes::SharedJournal;
 use hadoop_conf::nameservices::shared_journal;
-use hadoop_health::model::{AccessResult, NameNodeInfo, NameNodeState, NameserviceInfo};
+use hadoop_health::model::{NameNodeInfo, NameserviceInfo};
 use hadoop_ipc::net::resolve;
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::AccessResult;
 use hadoop_process::tools::time::now_ms;
 use tokio::time::timeout;
 
@@ -262,8 +264,8 @@ fn list(obstacles: &[LeaseObstacle]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_health::model::AccessResult::{NoRpc, OtherNamespace, Unknown, Works};
-    use hadoop_health::model::JournalAccess;
+    use hadoop_peers::state::AccessResult::{NoRpc, OtherNamespace, Unknown, Works};
+    use hadoop_peers::state::JournalAccess;
 
     use super::*;
     use crate::tools::doctor::tests::healthy_cluster;

@@ -1,6 +1,6 @@
-use hadoop_health::model::{
-    AccessResult, Condition, Level, NameNodeState, NameserviceInfo, PartFailure,
-};
+use hadoop_health::model::{Condition, Level, NameserviceInfo};
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::{AccessResult, PartFailure};
 
 use super::{Finding, SEE_STATUS};
 use crate::types::NameNodeId;
@@ -129,7 +129,7 @@ mod tests {
         let mut cluster = crate::tools::doctor::tests::healthy_cluster();
         let [active, standby] = &mut cluster.nameservices[0].namenodes[..] else { panic!() };
         active.fencing.clear();
-        standby.controller.implementation = Ok(hadoop_health::model::Implementation::Hadoop);
+        standby.controller.implementation = Ok(hadoop_peers::state::Implementation::Hadoop);
         let info = cluster.judge().nameservices.swap_remove(0);
         let is_unchecked = |local| {
             let findings = check_verdict(&info, Some(&NameNodeId::new("nsd1907", local)));

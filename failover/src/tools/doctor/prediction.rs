@@ -217,10 +217,8 @@ mod agreement_tests;
 
 #[cfg(test)]
 mod tests {
-    use hadoop_health::model::{
-        ControllerInfo, EnsembleInfo, Implementation, PollError, PollErrorKind, SelfFencing,
-        SyncState,
-    };
+    use hadoop_health::model::{ControllerInfo, EnsembleInfo, SelfFencing};
+    use hadoop_peers::state::{Implementation, PollError, PollErrorKind, SyncState};
 
     use super::Verdict::{Bad, Doubtful, Good, Unknown};
     use super::*;

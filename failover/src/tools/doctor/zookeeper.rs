@@ -5,7 +5,8 @@ use std::path::Path;
 
 use futures_util::future::join_all;
 use hadoop_conf::HostPort;
-use hadoop_health::model::{NameserviceInfo, PollErrorKind};
+use hadoop_health::model::NameserviceInfo;
+use hadoop_peers::state::PollErrorKind;
 
 use super::Finding;
 use super::namenodes::with_steps;

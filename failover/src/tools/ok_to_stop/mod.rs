@@ -11,12 +11,13 @@ use anyhow::Context as _;
 use clap::Args;
 use futures_util::future::join_all;
 use hadoop_conf::HostPort;
-use hadoop_health::model::{ForeignKind, NameNodeInfo, NameNodeState};
-use hadoop_health::namenode::NameNodePages;
+use hadoop_health::model::{ForeignKind, NameNodeInfo};
 use hadoop_health::stop::{
     DataNode, DataNodeProbe, HostVerdict, JournalChecks, RoleVerdict, Roles, SiteJournals,
     StopOptions, WantedHost,
 };
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::namenode::NameNodePages;
 use hadoop_process::tools::ToolExit;
 use itertools::Itertools;
 

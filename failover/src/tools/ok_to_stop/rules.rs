@@ -1,10 +1,10 @@
 //! Decides for each role of a host whether the cluster survives its loss. A server counts only if
 //! its own response shows that it works. This module does no I/O.
 
-use hadoop_health::model::{
-    Health, NameNodeInfo, NameNodeState, NameserviceInfo, PollErrorKind, Polled, Readiness, Writes,
-};
+use hadoop_health::model::{Health, NameNodeInfo, NameserviceInfo, Readiness, Writes};
 use hadoop_health::stop::{DataNodeVerdict, RoleVerdict};
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::{PollErrorKind, Polled};
 use hadoop_process::tools::shell::quote;
 
 pub(super) fn datanode(nameservice: &str, verdict: Polled<DataNodeVerdict>) -> RoleVerdict {
@@ -174,8 +174,9 @@ fn threat_to_active(ns: &NameserviceInfo, active: &NameNodeInfo) -> Option<Strin
 
 #[cfg(test)]
 mod tests {
-    use hadoop_health::model::{ClusterInfo, PollError};
+    use hadoop_health::model::ClusterInfo;
     use hadoop_health::overview::Overview;
+    use hadoop_peers::state::PollError;
 
     use super::*;
 

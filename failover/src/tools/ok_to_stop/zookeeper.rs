@@ -89,7 +89,7 @@ fn counted(
 
 #[cfg(test)]
 mod tests {
-    use hadoop_health::model::{PollError, PollErrorKind};
+    use hadoop_peers::state::{PollError, PollErrorKind};
     use itertools::iproduct;
 
     use super::*;

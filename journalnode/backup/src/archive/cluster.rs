@@ -10,12 +10,12 @@ use hadoop_conf::keys::{
 };
 use hadoop_conf::nameservices::{NameNodeAddress, namenode_rpc_addresses, namenode_web_servers};
 use hadoop_conf::{Configuration, QuorumJournalUri};
-use hadoop_health::file_system::FileSystemClient;
-use hadoop_health::journal_client::{Caller, JournalNodeClient};
-use hadoop_health::reason;
-use hadoop_health::web::{Credentials, KerberosLogin};
 use hadoop_ipc::client::{Client, ClientOptions, Identity, Target};
 use hadoop_ipc::kerberos::Login;
+use hadoop_peers::file_system::FileSystemClient;
+use hadoop_peers::journal_client::{Caller, JournalNodeClient};
+use hadoop_peers::reason;
+use hadoop_peers::web::{Credentials, KerberosLogin};
 use hadoop_process::host::names::{HostNames, SystemHostNames};
 use hadoop_proto::client_protocol::{EmptyProto, TxIdResponse};
 use hadoop_proto::hdfs::{VersionRequestProto, VersionResponseProto};

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Error, Result, ensure};
 use bytes::Bytes;
-use hadoop_health::web::HttpClient;
+use hadoop_peers::web::HttpClient;
 use http_body_util::BodyExt;
 use hyper::body::Incoming;
 use hyper::{Response, StatusCode, Uri};

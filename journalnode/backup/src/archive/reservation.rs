@@ -5,7 +5,7 @@
 
 use std::ops::RangeInclusive;
 
-use hadoop_health::file_system::HOLD_FILE_PREFIX;
+use hadoop_peers::file_system::HOLD_FILE_PREFIX;
 use journalnode_log::editlog::opcodes::{
     ALLOCATE_BLOCK_ID, END_LOG_SEGMENT, RENAME, SET_GENSTAMP_V2, START_LOG_SEGMENT,
 };

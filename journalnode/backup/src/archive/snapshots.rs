@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
 use futures_util::future::join_all;
-use hadoop_health::file_system::{DirectoryEntry, FileSystemClient};
-use hadoop_health::reason;
-use hadoop_health::snapshots::{SNAPSHOT_PREFIX, snapshot_bug_warning};
 use hadoop_ipc::client::ClientError;
+use hadoop_peers::file_system::{DirectoryEntry, FileSystemClient};
+use hadoop_peers::reason;
+use hadoop_peers::snapshots::{SNAPSHOT_PREFIX, snapshot_bug_warning};
 use hadoop_process::tools::time::{compact_utc, now_ms, parse_utc};
 use itertools::Itertools;
 use tracing::info;

@@ -12,7 +12,7 @@ use std::{fs, io};
 use anyhow::{Result, ensure};
 use bytes::Bytes;
 use futures_util::TryStreamExt;
-use hadoop_health::web::root_cause;
+use hadoop_peers::web::root_cause;
 use object_store::buffered::BufWriter;
 use object_store::path::Path;
 use object_store::{ObjectStore, ObjectStoreExt, PutPayload};

@@ -5,7 +5,7 @@ use anyhow::{Context, Result, bail, ensure};
 use hadoop_conf::keys::DEFAULT_FS;
 use hadoop_conf::nameservices::NAMENODE_RPC_PORT;
 use hadoop_conf::{Configuration, Environment, HostPort};
-use hadoop_health::configured::ConfiguredJournal;
+use hadoop_peers::configured::ConfiguredJournal;
 use hadoop_process::tools::shell::quote;
 use itertools::Itertools;
 

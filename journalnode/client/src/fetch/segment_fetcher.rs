@@ -1,6 +1,6 @@
 use std::time::{Duration, Instant};
 
-use hadoop_health::web::{Credentials, HttpClient, causes};
+use hadoop_peers::web::{Credentials, HttpClient, causes};
 use hadoop_process::logging::without_error_codes;
 use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use hadoop_health::journal_client::JournalNodeClient;
 use hadoop_ipc::client::{ClientError, Target};
+use hadoop_peers::journal_client::JournalNodeClient;
 use hadoop_proto::qjournal::GetJournaledEditsResponseProto;
 use hadoop_proto::{Message, Required};
 use journalnode_log::engine::ManifestEntry;

@@ -4,9 +4,9 @@ use hadoop_conf::keys::{
     IPC_CLIENT_CONNECT_RETRY_INTERVAL, IPC_CLIENT_CONNECT_TIMEOUT, IPC_CLIENT_RPC_TIMEOUT_MS,
 };
 use hadoop_conf::{ConfError, Configuration, TimeUnit};
-use hadoop_health::journal_client::Q_JOURNAL_PROTOCOL;
-use hadoop_health::web::Credentials;
 use hadoop_ipc::client::{ClientOptions, Identity};
+use hadoop_peers::journal_client::Q_JOURNAL_PROTOCOL;
+use hadoop_peers::web::Credentials;
 
 const VERSION: u64 = 1;
 const MIB: usize = 1024 * 1024;

@@ -14,7 +14,7 @@ use axum::http::header::{ACCESS_CONTROL_ALLOW_METHODS, ACCESS_CONTROL_ALLOW_ORIG
 use axum::http::{HeaderMap, Response, Uri};
 use axum::response::IntoResponse;
 use bean::to_json;
-use hadoop_health::journal_client::JournalBeans;
+use hadoop_peers::journal_client::JournalBeans;
 use wildmatch::WildMatch;
 
 use super::page::{Query, page};

@@ -2,7 +2,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use hadoop_health::model::Standing;
+use hadoop_peers::state::Standing;
 use hadoop_process::prometheus::{Exposition, Labels};
 
 use crate::http::Site;

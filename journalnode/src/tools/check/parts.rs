@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use hadoop_conf::Configuration;
 use hadoop_health::checks::finding::Finding;
-use hadoop_health::configured::ConfiguredJournal;
-use hadoop_health::journal_client::JournalNodeClient;
-use hadoop_health::model::PartFailure;
 use hadoop_ipc::client::Target;
 use hadoop_ipc::kerberos::Login;
+use hadoop_peers::configured::ConfiguredJournal;
+use hadoop_peers::journal_client::JournalNodeClient;
+use hadoop_peers::state::PartFailure;
 use hadoop_process::host::ports::{JOURNALNODE, Kind, PortOwner};
 use tokio::time::timeout;
 

@@ -2,9 +2,9 @@
 
 use hadoop_conf::Configuration;
 use hadoop_health::checks::finding::Finding;
-use hadoop_health::configured::ConfiguredJournal;
-use hadoop_health::stop::{NameNodes, RollError, WriterState};
 use hadoop_ipc::kerberos::Login;
+use hadoop_peers::configured::ConfiguredJournal;
+use hadoop_peers::restart::{NameNodes, RollError, WriterState};
 
 use crate::restart::RestartOptions;
 use crate::settings::{REQUEST_ROLL, Settings, node_access};

@@ -7,10 +7,11 @@ use std::time::Duration;
 
 use clap::Args;
 use futures_util::future::join_all;
-use hadoop_health::configured::ConfiguredJournal;
-use hadoop_health::model::Sources;
-use hadoop_health::poll::{JournalPoller, Reader, with_progress};
-use hadoop_health::stop::NameNodes;
+use hadoop_health::poll::with_progress;
+use hadoop_peers::configured::ConfiguredJournal;
+use hadoop_peers::poller::{JournalPoller, Reader};
+use hadoop_peers::restart::NameNodes;
+use hadoop_peers::state::Sources;
 use hadoop_process::tools::terminal::{OutputStyle, can_erase};
 use hadoop_process::tools::{ToolExit, report};
 use journalnode_client::command::{block_on, load_conf};

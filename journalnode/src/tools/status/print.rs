@@ -1,11 +1,10 @@
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use hadoop_conf::majority;
-use hadoop_health::model::{
-    IndexProgress, JournalInfo, JournalNodeDetails, JournalNodeInfo, JournalQuorum, PollError,
-    PollErrorKind, Standing, SyncState,
+use hadoop_peers::state::{
+    IndexProgress, JournalInfo, JournalNode, JournalNodeDetails, JournalNodeInfo, JournalQuorum,
+    PollError, PollErrorKind, Standing, SyncState,
 };
-use hadoop_health::overview::JournalNode;
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::table::{self, Cell, shown};
 use hadoop_process::tools::terminal::{OutputStyle, Tone, line};

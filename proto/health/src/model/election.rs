@@ -1,8 +1,7 @@
 //! The state of the ZooKeeper election, fencing tests and failover records.
 
+use hadoop_peers::state::Text;
 use serde::{Deserialize, Serialize};
-
-use super::text::Text;
 
 /// A snapshot of an election in ZooKeeper.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,10 +1,8 @@
 //! What a controller finds on its own host: whether its NameNode could start and take over.
 
 use hadoop_conf::majority;
+use hadoop_peers::state::{AccessResult, JournalAccess, PartFailure, Text};
 use serde::{Deserialize, Serialize};
-
-use super::parts::PartFailure;
-use super::text::Text;
 
 /// The faults that would prevent a start or a takeover, and that are visible only on the NameNode's
 /// own host.

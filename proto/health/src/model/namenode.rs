@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::{
+    AccessResult, Implementation, PollError, PollErrorKind, Polled, Suspension, Text, error_kind,
+};
 use serde::{Deserialize, Serialize};
 
 use super::election::FencingTest;
-use super::host::{AccessResult, HostFaults};
-use super::poll_error::{PollError, PollErrorKind, Polled, error_kind};
-use super::suspension::Suspension;
-use super::text::Text;
-pub(super) use crate::ha_service::NameNodeState;
+use super::host::HostFaults;
 
 /// The time in which the DataNodes find a NameNode that has started.
 const REGISTRATION_TIMEOUT_MS: u64 = 90_000;

@@ -4,20 +4,18 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::RangeInclusive;
 
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::{
+    AccessResult, JournalInfo, JournalQuorum, PartFailure, PollError, PollErrorKind, Polled,
+    SilentSource, SyncState, Text, list,
+};
+
 use super::election::{Election, Failover, OngoingFailover};
-use super::host::AccessResult;
-use super::journal::JournalInfo;
-use super::journal::quorum::JournalQuorum;
-use super::journal::sync_state::SyncState;
-use super::namenode::{Health, LateRole, NameNodeInfo, NameNodeState};
-use super::parts::PartFailure;
-use super::poll_error::{PollError, PollErrorKind, Polled};
+use super::namenode::{Health, LateRole, NameNodeInfo};
 use super::prediction::{Precondition, Prediction};
-use super::short_names::{distinct, host, list};
+use super::short_names::{distinct, host};
 use super::skipped_check::SkippedCheck;
-use super::sources::SilentSource;
 use super::tailing::{CHECKPOINT_TIMEOUT_MS, TailingDelay, TailingPolicy};
-use super::text::Text;
 use super::verdict::Verdict;
 use super::zookeeper::EnsembleInfo;
 

@@ -1,7 +1,7 @@
 //! What would happen if the active NameNode failed now. `status`, the overview page and `doctor`
 //! all display this prediction.
 
-use super::short_names::list;
+use hadoop_peers::state::list;
 
 /// The prediction for a nameservice that has an active NameNode.
 #[derive(Clone, Debug, PartialEq, Eq)]

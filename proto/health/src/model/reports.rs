@@ -1,16 +1,13 @@
-//! The reports that controllers and archivers send over Hadoop RPC, as JSON.
+//! The reports that controllers send over Hadoop RPC, as JSON.
 
 use std::collections::BTreeMap;
 
+use hadoop_peers::state::{Suspension, Text};
 use serde::{Deserialize, Serialize};
 
 use super::election::{FencingTest, OngoingFailover};
 use super::host::HostFaults;
-use super::journal::Archive;
 use super::namenode::{Health, ServiceCheck};
-use super::parts::PartFailure;
-use super::suspension::Suspension;
-use super::text::Text;
 
 /// The information that only a controller can provide. A new field needs a default, because the
 /// controllers of the previous release do not send it.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::text::Text;
+use hadoop_peers::state::Text;
 
 /// The maximum length of a name in a sentence, which is also the maximum length of a DNS label.
 const MAX_CHARS: usize = 63;

@@ -1,8 +1,7 @@
 //! A check that a poll could not run.
 
+use hadoop_peers::state::Text;
 use serde::Serialize;
-
-use super::text::Text;
 
 /// A skipped check. The JSON outputs have its `Display` text.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, derive_more::Display)]

@@ -1,7 +1,5 @@
 //! The times within which a healthy standby or observer follows the edit log.
 
-use serde::{Deserialize, Serialize};
-
 use super::namenode::NameNodeProgress;
 
 /// The number of tailing periods for which a NameNode may stay below a finalized segment.

@@ -1,9 +1,8 @@
 use std::fmt;
 
+use hadoop_peers::state::Text;
 use hadoop_process::tools::time::utc;
 use serde::{Deserialize, Serialize};
-
-use super::text::Text;
 
 /// The assessment of a nameservice's state. Its text is shared by the overview page, the tools and
 /// the alerts.

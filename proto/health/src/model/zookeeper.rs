@@ -1,7 +1,6 @@
 //! The ZooKeeper ensemble.
 
-use super::poll_error::PollErrorKind;
-use super::text::Text;
+use hadoop_peers::state::{PollErrorKind, Text};
 
 /// The ZooKeeper ensemble. The list of servers is empty if the poller does not contact ZooKeeper.
 #[derive(Clone, Debug, Default, PartialEq)]

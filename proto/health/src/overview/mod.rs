@@ -2,20 +2,14 @@
 //! overview states how many more failures each nameservice can tolerate, and recommends repair
 //! steps. This module does no I/O.
 
-mod from_report;
 mod model;
-mod reports;
 mod responses;
 #[cfg(feature = "testing")]
 mod samples;
-mod state_key;
 mod to_overview;
 
 #[cfg(test)]
 mod tests;
 
-pub use model::{
-    Journal, JournalNode, NameNode, Nameservice, Overview, ZooKeeper, ZooKeeperServer,
-};
-pub use reports::JournalReport;
+pub use model::{Journal, NameNode, Nameservice, Overview, ZooKeeper, ZooKeeperServer};
 pub use responses::Response;

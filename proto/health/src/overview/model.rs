@@ -3,14 +3,11 @@
 
 use std::collections::BTreeMap;
 
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Deserializer, Serialize};
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::{Archive, Hours, JournalNode, SilentSource, Text};
+use serde::{Deserialize, Serialize};
 
-use super::state_key;
-use crate::model::{
-    Archive, Election, Failover, FencingTest, Hours, NameNodeState, OngoingFailover, Polled,
-    SilentSource, Standing, SyncState, Text, Verdict, full_disk,
-};
+use crate::model::{Election, Failover, FencingTest, OngoingFailover, Verdict};
 
 /// The state of one or more nameservices at one point in time. A `…_ms` field that is a point in
 /// time, such as `at_ms` or `since_ms`, is in milliseconds since 1970, by the clock of the
@@ -172,4 +169,3 @@ pub struct Journal {
     #[serde(default)]
     pub archive: Option<Archive>,
 }
-

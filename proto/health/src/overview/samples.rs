@@ -1,11 +1,14 @@
 //! Reads the sample states in `testdata/`, which have the format of `/overview.json`.
 
-use super::from_report::{error, implementation, journalnode};
+use hadoop_peers::state::{
+    Implementation, JournalInfo, JournalNodeInfo, PollError, PollErrorKind, Text,
+};
+
 use super::model::{NameNode, Nameservice, Overview, ZooKeeper, ZooKeeperServer};
+use crate::model::snapshot_failure;
 use crate::model::{
-    ClusterInfo, ControllerInfo, EnsembleInfo, Health, JournalInfo, NameNodeInfo, NameNodeProgress,
-    NameserviceInfo, PollError, PollErrorKind, Readiness, SelfFencing, Text, ZooKeeperRole,
-    ZooKeeperServerInfo,
+    ClusterInfo, ControllerInfo, EnsembleInfo, Health, NameNodeInfo, NameNodeProgress,
+    NameserviceInfo, Readiness, SelfFencing, ZooKeeperRole, ZooKeeperServerInfo,
 };
 
 impl Overview {
@@ -62,7 +65,7 @@ fn nameservice(ns: &Nameservice) -> NameserviceInfo {
     let journal = JournalInfo {
         needed: ns.journal.needed,
         committed_txid: ns.journal.committed_txid,
-        nodes: ns.journal.nodes.iter().cloned().map(journalnode).collect(),
+        nodes: ns.journal.nodes.iter().cloned().map(JournalNodeInfo::from).collect(),
         configuration_error: None,
         is_other_journal: false,
         is_written_despite_refusals: false,
@@ -86,14 +89,14 @@ fn nameservice(ns: &Nameservice) -> NameserviceInfo {
 fn namenode(node: &NameNode) -> NameNodeInfo {
     let reason = |why: &Option<Text>| why.clone().unwrap_or_default();
     let role = node.state.ok_or_else(|| match (&node.state_error, node.is_stopped) {
-        (why, Some(true)) => error(PollErrorKind::Refused, why.as_ref()),
-        (Some(why), _) => error(PollErrorKind::Silent, Some(why)),
+        (why, Some(true)) => PollError::reported(PollErrorKind::Refused, why.as_ref()),
+        (Some(why), _) => PollError::reported(PollErrorKind::Silent, Some(why)),
         (None, _) => PollError::not_polled(),
     });
     let health = match (node.healthy, &role) {
         // A NameNode that does not report its role has not reported its health either.
         (Some(true) | None, Err(failure)) if node.health_error.is_some() => {
-            Err(error(failure.kind, node.health_error.as_ref()))
+            Err(PollError::reported(failure.kind, node.health_error.as_ref()))
         }
         (Some(true) | None, Err(_)) | (None, _) => Err(PollError::not_polled()),
         (Some(true), _) => Ok(Health::Healthy),
@@ -132,10 +135,15 @@ fn controller(node: &NameNode) -> ControllerInfo {
         finds_namenode_healthy: false,
         listens: match node.controller_listens {
             Some(true) => Ok(()),
-            Some(false) => Err(error(PollErrorKind::Failed, node.controller_error.as_ref())),
+            Some(false) => {
+                Err(PollError::reported(PollErrorKind::Failed, node.controller_error.as_ref()))
+            }
             None => Err(PollError::not_polled()),
         },
-        implementation: node.controller_java.map(implementation).ok_or_else(PollError::not_polled),
+        implementation: node
+            .controller_java
+            .map(Implementation::from_java_flag)
+            .ok_or_else(PollError::not_polled),
         self_fencing: SelfFencing::from_report(node.self_fencing, node.self_fencing_error.clone()),
     }
 }

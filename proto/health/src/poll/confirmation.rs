@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use crate::model::{ClusterInfo, Health, NameNodeInfo, NameNodeState, NameserviceInfo};
+use hadoop_peers::ha_service::NameNodeState;
+
+use crate::model::{ClusterInfo, Health, NameNodeInfo, NameserviceInfo};
 
 /// The longest wait, which covers a stall and a controller's check of its host.
 const MAX_CONFIRMATION: Duration = Duration::from_secs(20);

@@ -6,19 +6,17 @@ use std::time::Duration;
 use hadoop_conf::HostPort;
 use hadoop_ipc::client::{Client, ClientError, Identity};
 use hadoop_ipc::net::connect_within;
+use hadoop_peers::is_unknown_method;
+use hadoop_peers::poll_error::{kind_of_connect, of_call};
+use hadoop_peers::poller::{DenialCache, HadoopDaemonCache, Reader};
+use hadoop_peers::state::{Implementation, PollError, PollErrorKind, Polled, Sources, record_poll};
 use hadoop_process::tools::time::now_ms;
 use hadoop_proto::JsonProto;
 use parking_lot::Mutex;
 
-use super::denial::DenialCache;
-use super::{HadoopDaemonCache, Reader, rpc_client};
-use crate::is_unknown_method;
-use crate::model::{
-    ControllerInfo, ControllerReport, Health, Implementation, PollError, PollErrorKind, Polled,
-    SelfFencing, Sources, record_poll,
-};
+use super::rpc_client;
+use crate::model::{ControllerInfo, ControllerReport, Health, SelfFencing};
 use crate::overview::Overview;
-use crate::poll_error::{kind_of_connect, of_call};
 
 const ZKFC_PROTOCOL: &str = "org.apache.hadoop.ha.ZKFCProtocol";
 

@@ -8,9 +8,9 @@ use hadoop_conf::keys::{
 };
 use hadoop_conf::{HostPort, QuorumJournalUri};
 use hadoop_ipc::net::resolve;
+use hadoop_peers::namenode::NameNodePages;
 
 use crate::model::{Fact, NameNodeFacts};
-use crate::namenode::NameNodePages;
 
 /// The settings that clients and DataNodes depend on. Each has the same default in all releases, so
 /// a rolling upgrade causes no difference.

@@ -5,11 +5,7 @@
 
 mod confirmation;
 mod controller;
-mod denial;
 mod facts;
-mod hadoop_daemon;
-mod journal;
-mod journal_node;
 mod namenode;
 mod nameservice;
 mod progress;
@@ -23,14 +19,8 @@ use std::time::Duration;
 use hadoop_conf::HostPort;
 use hadoop_ipc::client::{Client, ClientOptions, Identity, Target};
 
-use crate::journal_client::Caller;
-use crate::web::Credentials;
-
 pub use confirmation::confirmation_time;
 pub use controller::ControllerPoller;
-pub use denial::DenialCache;
-pub use hadoop_daemon::HadoopDaemonCache;
-pub use journal::{JournalPoller, PolledJournal};
 pub use namenode::NameNodeAddresses;
 pub use nameservice::{NameservicePoller, judge_cluster};
 pub use progress::with_progress;

@@ -11,23 +11,25 @@ use hadoop_conf::nameservices::{
 use hadoop_conf::{Configuration, HostPort};
 use hadoop_ipc::call::class_name::HEALTH_CHECK_FAILED;
 use hadoop_ipc::client::{Client, ClientError};
+use hadoop_peers::file_system::FileSystemClient;
+use hadoop_peers::ha_service::{
+    HA_PROTOCOL, NameNodeState, ServiceStatus, monitor_health, service_status,
+};
+use hadoop_peers::namenode::{NameNodeIdentity, NameNodePages, PolledPages};
+use hadoop_peers::poll_error::of_call;
+use hadoop_peers::poller::{ClusterAccess, DenialCache, Reader};
+use hadoop_peers::reason;
+use hadoop_peers::refusal::retry_while_busy;
+use hadoop_peers::state::{PollError, PollErrorKind, Polled, Sources, record_poll};
 use parking_lot::Mutex;
 
 use super::controller::{ControllerPoller, PolledController};
-use super::denial::DenialCache;
 use super::role_probe::RoleProbe;
-use super::{ClusterAccess, Reader, ServiceProbe, facts, rpc_client};
-use crate::file_system::FileSystemClient;
-use crate::ha_service::{HA_PROTOCOL, ServiceStatus, monitor_health, service_status};
+use super::{ServiceProbe, facts, rpc_client};
 use crate::model::{
     Condition, ControllerReport, Health, LateRole, MIN_TOLERANCE_MS, NameNodeFacts, NameNodeInfo,
-    NameNodeProgress, NameNodeState, OngoingFailover, PollError, PollErrorKind, Polled, Readiness,
-    SafeMode, ServiceCheck, Sources, Stall, record_poll,
+    NameNodeProgress, OngoingFailover, Readiness, SafeMode, ServiceCheck, Stall,
 };
-use crate::namenode::{NameNodeIdentity, NameNodePages, PolledPages};
-use crate::poll_error::of_call;
-use crate::reason;
-use crate::refusal::retry_while_busy;
 
 const ZKFC_PORT: i32 = 8019;
 

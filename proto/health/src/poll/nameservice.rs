@@ -7,18 +7,21 @@ use hadoop_conf::journal_nodes::SharedJournal;
 use hadoop_conf::keys::{INTERNAL_NAMESERVICES, SHARED_EDITS_DIR};
 use hadoop_conf::nameservices::namenode_ids;
 use hadoop_conf::{Configuration, own_journal};
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::poll_error::of_call;
+use hadoop_peers::poller::{ClusterAccess, JournalPoller, PolledJournal, Reader};
+use hadoop_peers::state::{JournalInfo, PollError, Sources, Text};
 use hadoop_process::tools::time::now_ms;
 use parking_lot::Mutex;
 
+use super::ControllerPoller;
 use super::namenode::{NameNodeAddresses, NameNodePoller, PolledNameNode};
 use super::tailing::tailing_policy;
 use super::unsynced_edits::{SyncPolicy, UnsyncedEditsWatch};
-use super::{ClusterAccess, ControllerPoller, JournalPoller, PolledJournal, Reader};
 use crate::model::{
-    ClusterInfo, EnsembleInfo, Fact, FencingTest, JournalInfo, NameNodeInfo, NameNodeState,
-    NameserviceInfo, PollError, ServiceCheck, Sources, Stall, TailingPolicy, Text,
+    ClusterInfo, EnsembleInfo, Fact, FencingTest, NameNodeInfo, NameserviceInfo, ServiceCheck,
+    Stall, TailingPolicy,
 };
-use crate::poll_error::of_call;
 
 /// The maximum gap between two polls for an outage to count as continuous.
 const MAX_POLL_GAP_MS: u64 = 90_000;

@@ -4,9 +4,8 @@ use std::io::{self, Write};
 use std::pin::pin;
 use std::time::Duration;
 
+use hadoop_peers::state::{FirstResponses, Sources};
 use tokio::time::timeout;
-
-use crate::model::{FirstResponses, Sources};
 
 /// Leaves the tool half a second to start, so that the user sees a result within 3 s.
 const PROGRESS_DELAY: Duration = Duration::from_millis(2500);

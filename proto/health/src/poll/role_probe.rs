@@ -6,14 +6,14 @@ use std::time::{Duration, Instant};
 use futures_util::FutureExt;
 use hadoop_conf::HostPort;
 use hadoop_ipc::client::Identity;
+use hadoop_peers::file_system::FileSystemClient;
+use hadoop_peers::poll_error::of_call;
+use hadoop_peers::refusal::is_busy;
 use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
-use crate::file_system::FileSystemClient;
 use crate::model::LateRole;
-use crate::poll_error::of_call;
-use crate::refusal::is_busy;
 
 const BUSY_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 

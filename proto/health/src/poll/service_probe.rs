@@ -10,15 +10,16 @@ use std::time::{Duration, Instant};
 
 use hadoop_conf::HostPort;
 use hadoop_ipc::client::{ClientError, Identity};
+use hadoop_peers::file_system::FileSystemClient;
+use hadoop_peers::poll_error::{is_access_denied, of_call};
+use hadoop_peers::poller::DenialCache;
+use hadoop_peers::refusal::is_busy;
+use hadoop_peers::state::Polled;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use super::denial::DenialCache;
-use crate::file_system::FileSystemClient;
-use crate::model::{Polled, ServiceCheck, Stall};
-use crate::poll_error::{is_access_denied, of_call};
-use crate::refusal::is_busy;
+use crate::model::{ServiceCheck, Stall};
 
 /// The timeout of the call. It is meant to expire only if the NameNode's host has disappeared.
 const CALL_TIMEOUT: Duration = Duration::from_secs(900);

@@ -6,16 +6,16 @@ use std::time::Duration;
 use clap::Args;
 use futures_util::future::join_all;
 use hadoop_conf::{Configuration, HostPort};
+use hadoop_peers::configured::ConfiguredJournal;
+use hadoop_peers::poller::ClusterAccess;
+use hadoop_peers::restart::QuorumProbe;
 use hadoop_process::logging::without_error_codes;
 use hadoop_process::tools::ToolExit;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::host_verdict::{HostVerdict, JournalVerdict, RoleVerdict};
-use super::probe::QuorumProbe;
 use super::stop_check::StopCheck;
-use crate::configured::ConfiguredJournal;
-use crate::poll::ClusterAccess;
 
 /// The options of `ok-to-stop`.
 #[derive(Clone, Debug, Args)]

@@ -4,16 +4,16 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use hadoop_conf::HostPort;
+use hadoop_peers::poller::ClusterAccess;
+use hadoop_peers::restart::{
+    Member, NameNodes, QuorumProbe, QuorumState, TestFinding, WriterState,
+};
+use hadoop_peers::state::TEST_DISK_METHOD;
 use itertools::Itertools;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 
-use super::namenodes::NameNodes;
-use super::probe::QuorumProbe;
-use super::quorum::{Member, QuorumState, TestFinding, WriterState};
 use super::write_evidence::WriteEvidence;
-use crate::model::TEST_DISK_METHOD;
-use crate::poll::ClusterAccess;
 
 /// The time within which a NameNode normally completes an edit log roll.
 const ROLL_DURATION: Duration = Duration::from_millis(400);

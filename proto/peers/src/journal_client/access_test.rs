@@ -11,8 +11,8 @@ use tokio::time::timeout;
 use url::Url;
 
 use super::JournalNodeClient;
-use crate::model::{AccessResult, JournalAccess, PollErrorKind};
 use crate::poll_error::of_call;
+use crate::state::{AccessResult, JournalAccess, PollErrorKind};
 use crate::web::HttpClient;
 
 /// The maximum size of an error page, in bytes.

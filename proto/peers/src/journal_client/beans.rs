@@ -1,7 +1,7 @@
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::model::{
+use crate::state::{
     Implementation, IndexProgress, JournalNodeDetails, JournalNodeInfo, Standing, SyncState,
 };
 

@@ -19,12 +19,12 @@ use hyper::header::{HeaderMap, HeaderName, HeaderValue};
 
 use super::JournalBeans;
 use crate::is_unknown_method;
-use crate::model::{
+use crate::poll_error::of_page;
+use crate::state::JournalReport;
+use crate::state::{
     ArchiveReport, ArchiverStartReport, ArchiverStatus, KEEP_JOURNAL_METHOD, KeepJournalRequest,
     PollError, PollErrorKind, Polled, Text,
 };
-use crate::overview::JournalReport;
-use crate::poll_error::of_page;
 use crate::web::HttpClient;
 
 /// The protocol of a journal's writer and readers.

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-use crate::model::{PollError, PollErrorKind, Polled};
+use crate::state::{PollError, PollErrorKind, Polled};
 
 /// The time after which a denied call is made again, in case an operator has granted access.
 const DENIAL_TTL: Duration = Duration::from_secs(3600);

@@ -8,7 +8,10 @@ use hadoop_ipc::net::{TcpStream, connect_within};
 use parking_lot::Mutex;
 use tokio::io::AsyncReadExt;
 
-use crate::JAVA_LASTS;
+/// How long a server stays cached as a Hadoop daemon. Until the entry expires, this project's
+/// additional RPC methods are not called on the server, because Hadoop logs every call to an
+/// unknown method.
+const HADOOP_DAEMON_TTL: Duration = Duration::from_secs(600);
 
 /// Records that a server is a Hadoop daemon, to avoid repeated calls to unknown methods, which
 /// Hadoop logs. An idle connection detects when the daemon exits, so that its replacement is probed
@@ -21,7 +24,8 @@ impl HadoopDaemonCache {
     /// Whether the process that was identified as Hadoop's daemon is still running.
     pub fn is_hadoop(&self) -> bool {
         self.0.lock().as_mut().is_some_and(|(connection, since)| {
-            since.elapsed() < JAVA_LASTS && connection.read(&mut [0]).now_or_never().is_none()
+            since.elapsed() < HADOOP_DAEMON_TTL
+                && connection.read(&mut [0]).now_or_never().is_none()
         })
     }
 
@@ -32,7 +36,7 @@ impl HadoopDaemonCache {
     }
 
     /// Clears the cache entry after the server has failed to respond.
-    pub(super) fn forget(&self) {
+    pub fn forget(&self) {
         *self.0.lock() = None;
     }
 }

@@ -17,7 +17,7 @@ use tokio::time::sleep;
 use super::journal_node::{Detail, JournalNodePoller};
 use super::{ClusterAccess, Reader};
 use crate::journal_client::{Caller, JournalNodeClient, test_login};
-use crate::model::{
+use crate::state::{
     AccessResult, ExpectedTxids, JournalAccess, JournalInfo, JournalNodeInfo, LogEnd, PollError,
     PollErrorKind, Sources, set_aside_foreign_nodes,
 };
@@ -133,16 +133,17 @@ impl JournalPoller {
     }
 
     /// Polls all JournalNodes at the level of detail that `reader` requires.
-    pub(super) async fn poll_for(&self, reader: Reader, sources: &Sources) -> PolledJournal {
+    pub async fn poll_for(&self, reader: Reader, sources: &Sources) -> PolledJournal {
         poll_nodes(&self.pollers().await.iter().collect::<Vec<_>>(), reader, sources).await
     }
 
-    pub(super) fn journal_id(&self) -> &str {
+    /// Returns the ID of the journal.
+    pub fn journal_id(&self) -> &str {
         &self.journal.written.journal_id
     }
 
     /// Tests a download from this host. Returns only the results that apply to every host.
-    pub(super) async fn refused_downloads(&self) -> Vec<JournalAccess> {
+    pub async fn refused_downloads(&self) -> Vec<JournalAccess> {
         let pollers = self.pollers().await;
         let tests = pollers.iter().map(|it| test_login(&it.client, &self.http, self.timeout));
         let results = join_all(tests).await;

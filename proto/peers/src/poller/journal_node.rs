@@ -13,11 +13,11 @@ use parking_lot::Mutex;
 use super::HadoopDaemonCache;
 use super::denial::DenialCache;
 use crate::journal_client::{JournalBeans, JournalNodeClient};
-use crate::model::{
+use crate::poll_error::{is_access_denied, of_call};
+use crate::state::{
     FinalizedSegment, Implementation, JournalNodeInfo, JournalPartFailures, PollError,
     PollErrorKind, Polled, Sources, SyncState, record_poll,
 };
-use crate::poll_error::{is_access_denied, of_call};
 use crate::web::HttpClient;
 
 /// Slightly longer than the ten-second lifetime of Hadoop's metrics cache.

@@ -1,3 +1,22 @@
+//! Polls the JournalNodes of a journal, for a decision or for the monitoring. Polling never modifies
+//! the cluster. A poller retains its connections and cached state between polls.
+
+mod denial;
+mod hadoop_daemon;
+mod journal;
+mod journal_node;
+
+pub use denial::DenialCache;
+pub use hadoop_daemon::HadoopDaemonCache;
+pub use journal::{JournalPoller, PolledJournal};
+
+use std::time::Duration;
+
+use hadoop_ipc::client::Identity;
+
+use crate::journal_client::Caller;
+use crate::web::Credentials;
+
 /// The kind of program that reads a poller's results.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reader {

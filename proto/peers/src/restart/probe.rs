@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use crate::configured::{ConfiguredJournal, writer_aborts_handshakes, writer_max_idle};
-use crate::model::Sources;
-use crate::poll::{ClusterAccess, JournalPoller, PolledJournal, Reader};
+use crate::poller::{ClusterAccess, JournalPoller, PolledJournal, Reader};
 use crate::reason;
+use crate::state::Sources;
 use hadoop_conf::{Configuration, HostPort};
 
 use super::quorum::{Member, QuorumState};

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use crate::model::{JournalNodeInfo, PollErrorKind, Polled, ShutdownPhase, SyncState, Text};
+use crate::state::{JournalNodeInfo, PollErrorKind, Polled, ShutdownPhase, SyncState, Text};
 use hadoop_conf::{HostPort, majority};
 
 /// The part of a JournalNode's state that matters for a restart.
@@ -281,7 +281,7 @@ pub fn quorum(states: impl IntoIterator<Item = SyncState>) -> QuorumState {
 
 #[cfg(test)]
 mod tests {
-    use crate::model::{PollError, Standing};
+    use crate::state::{PollError, Standing};
 
     use super::SyncState::{Excluded, InSync, Lagging, NotFormatted};
     use super::*;

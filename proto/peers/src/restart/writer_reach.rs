@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::model::{DELAY_READS_METHOD, TEST_DISK_METHOD};
+use crate::state::{DELAY_READS_METHOD, TEST_DISK_METHOD};
 use futures_util::future::join_all;
 use hadoop_conf::HostPort;
 use tokio::time::{Instant, sleep};

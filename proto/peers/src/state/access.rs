@@ -1,3 +1,9 @@
+//! Whether a NameNode can read from a JournalNode.
+
+use serde::{Deserialize, Serialize};
+
+use super::text::Text;
+
 /// The result of reading from one JournalNode on a NameNode's host.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]

@@ -1,3 +1,11 @@
+//! The reports that an archiver sends to the JournalNodes, as JSON.
+
+use serde::{Deserialize, Serialize};
+
+use super::journal::Archive;
+use super::parts::PartFailure;
+use super::text::Text;
+
 /// The report that an archiver sends to every `journalnode`.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct ArchiveReport {

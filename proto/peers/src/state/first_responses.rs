@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use parking_lot::Mutex;
 
 use super::poll_error::{PollErrorKind, Polled};
-use super::short_names::list;
-use super::text::Text;
+use super::text::{Text, list};
 
 /// What each server has said so far, by host and by server. `None` stands for no response.
 #[derive(Debug, Default)]
@@ -68,7 +67,7 @@ mod tests {
     use futures_util::FutureExt;
 
     use super::*;
-    use crate::model::PollError;
+    use crate::state::PollError;
 
     #[test]
     fn silent_hosts_share_one_line() {

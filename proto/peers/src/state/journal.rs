@@ -1,9 +1,12 @@
 //! The JournalNodes of one journal, and how their states are compared.
 
+pub(super) mod from_report;
 pub(super) mod methods;
 pub(super) mod quorum;
+pub(super) mod report;
 pub(super) mod restart;
 pub(super) mod standing;
+mod state_key;
 pub(super) mod sync_state;
 
 use std::ops::RangeInclusive;
@@ -11,14 +14,14 @@ use std::ops::RangeInclusive;
 use hadoop_conf::{is_majority_lost, majority};
 use serde::{Deserialize, Serialize};
 
+use self::report::FinalizedSegment;
 use self::restart::RestartReport;
 use self::standing::Standing;
 use self::sync_state::SyncState;
 use super::hours::Hours;
-use super::namenode::Implementation;
+use super::implementation::Implementation;
 use super::parts::JournalPartFailures;
 use super::poll_error::{PollError, PollErrorKind, Polled, error_kind};
-use super::tailing::FinalizedSegment;
 use super::text::Text;
 
 /// The idle time after which a Hadoop JournalNode is assumed to have no writer. Even an idle
@@ -442,7 +445,7 @@ impl JournalInfo {
     }
 
     /// Returns the highest transaction that is currently stored on a majority of the nodes.
-    pub(crate) fn majority_txid(&self) -> Option<u64> {
+    pub fn majority_txid(&self) -> Option<u64> {
         majority_txid(&self.nodes)
     }
 

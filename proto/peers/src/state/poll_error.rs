@@ -56,6 +56,11 @@ impl PollError {
         Self { kind, message: without_error_codes(message.as_ref()).into() }
     }
 
+    /// Restores an error from the message that another process has reported, if there is a message.
+    pub fn reported(kind: PollErrorKind, message: Option<&Text>) -> Self {
+        Self { kind, message: message.cloned().unwrap_or_default() }
+    }
+
     /// Returns the error for a value that has not been polled.
     pub fn not_polled() -> Self {
         Self::new(PollErrorKind::NotPolled, "not polled")
@@ -80,11 +85,11 @@ impl PollError {
 }
 
 /// Whether a polled value is missing because of a [restriction](PollError::is_restriction).
-pub(crate) fn is_restricted<T>(polled: &Polled<T>) -> bool {
+pub fn is_restricted<T>(polled: &Polled<T>) -> bool {
     polled.as_ref().is_err_and(PollError::is_restriction)
 }
 
 /// Returns the kind of error, if the polled value is missing.
-pub(super) fn error_kind<T>(polled: &Polled<T>) -> Option<PollErrorKind> {
+pub fn error_kind<T>(polled: &Polled<T>) -> Option<PollErrorKind> {
     polled.as_ref().err().map(|error| error.kind)
 }

@@ -49,7 +49,7 @@ impl Sources {
     }
 
     /// Records the clock of a server that was polled at `asked_ms` and has just responded.
-    pub(crate) fn note_clock(&self, server: &str, its_ms: u64, asked_ms: u64) {
+    pub fn note_clock(&self, server: &str, its_ms: u64, asked_ms: u64) {
         let ahead_ms = ahead_ms(its_ms, asked_ms, now_ms());
         self.clocks_ahead_ms.lock().insert(server.into(), ahead_ms);
     }

@@ -38,7 +38,8 @@ impl Suspension {
         Self { pid, by: SuspendedBy::Unknown, since_ms: None }
     }
 
-    pub(super) fn is_by_controller(&self) -> bool {
+    /// Whether self-fencing has caused the suspension.
+    pub fn is_by_controller(&self) -> bool {
         self.by == SuspendedBy::Controller
     }
 
@@ -63,7 +64,7 @@ impl Suspension {
 
     /// Returns the commands for a NameNode that may have been a standby or may have been replaced.
     /// A suspended process does not handle SIGTERM.
-    pub(super) fn remedy_by_role(&self) -> String {
+    pub fn remedy_by_role(&self) -> String {
         format!(
             "run `kill -CONT {pid}` if the NameNode was a standby or you have verified that no \
              other NameNode is active; otherwise, run `kill -KILL {pid}` and start the NameNode \

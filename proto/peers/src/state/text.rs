@@ -62,7 +62,7 @@ fn harmless(c: char) -> char {
 }
 
 /// Joins words as in `nn1`, `nn1 and nn2` or `nn1, nn2 and nn3`.
-pub(super) fn list(words: &[String], last: &str) -> String {
+pub fn list(words: &[String], last: &str) -> String {
     match words {
         [] => String::new(),
         [only] => only.clone(),

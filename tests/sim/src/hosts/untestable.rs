@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use hadoop_health::model::{DELAY_READS_METHOD, TEST_DISK_METHOD};
 use hadoop_ipc::server::{Call, CallError, Protocol, ProtocolDescriptor};
+use hadoop_peers::state::{DELAY_READS_METHOD, TEST_DISK_METHOD};
 
 /// A protocol without the methods that test a node. The wrapper also withholds the IDs of the
 /// clients, so that the node cannot report the writer's calls.

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use hadoop_health::model::{
-    AccessResult, ClusterInfo, Health, Implementation, JournalAccess, NameNodeState, Pause,
-    PollError, PollErrorKind, Polled, Readiness, SelfFencing, SyncState,
+use hadoop_health::model::{ClusterInfo, Health, Pause, Readiness, SelfFencing};
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::{
+    AccessResult, Implementation, JournalAccess, PollError, PollErrorKind, Polled, SyncState,
 };
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;

@@ -3,10 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use hadoop_health::model::{
-    ClusterInfo, Election, Implementation, Lock, NameNodeInfo, NameNodeState, OngoingFailover,
-    PollError, PollErrorKind, Polled, Step,
-};
+use hadoop_health::model::{ClusterInfo, Election, Lock, NameNodeInfo, OngoingFailover, Step};
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::{Implementation, PollError, PollErrorKind, Polled};
 
 use super::check_znodes;
 use crate::monitor::cluster::tests::healthy;

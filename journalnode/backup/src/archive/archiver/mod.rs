@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use hadoop_health::model::{Archive, ArchiverStatus, FailedParts, Text};
+use hadoop_peers::state::{Archive, ArchiverStatus, FailedParts, Text};
 use hadoop_process::logging::without_error_codes;
 use hadoop_process::task;
 use hadoop_process::tools::time::now_ms;

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use hadoop_health::web::HttpClient;
+use hadoop_peers::web::HttpClient;
 use hyper::body::Incoming;
 use hyper::{Response, StatusCode};
 use journalnode_log::types::TxId;

@@ -236,8 +236,8 @@ mod tests {
     use std::net::TcpListener;
 
     use hadoop_conf::QuorumJournalUri;
-    use hadoop_health::web::Credentials;
     use hadoop_ipc::client::Identity;
+    use hadoop_peers::web::Credentials;
     use journalnode_log::editlog::{encode_header, encode_op};
 
     use super::*;

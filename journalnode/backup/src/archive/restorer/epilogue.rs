@@ -15,7 +15,7 @@
 use std::iter::repeat_n;
 
 use anyhow::{Result, ensure};
-use hadoop_health::file_system::HOLD_FILE_PREFIX;
+use hadoop_peers::file_system::HOLD_FILE_PREFIX;
 use hadoop_process::tools::time::compact_utc;
 use journalnode_log::types::TxId;
 

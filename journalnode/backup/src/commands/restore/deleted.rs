@@ -19,7 +19,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow};
-use hadoop_health::poll_error::is_access_denied;
+use hadoop_peers::poll_error::is_access_denied;
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::shell::quote;
 use itertools::Itertools;

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
-use hadoop_health::file_system::{FileSystemClient, HOLD_FILE_PREFIX, roll_edits};
-use hadoop_health::namenode::NameNodePages;
-use hadoop_health::reason;
 use hadoop_ipc::client::ClientError;
+use hadoop_peers::file_system::{FileSystemClient, HOLD_FILE_PREFIX, roll_edits};
+use hadoop_peers::namenode::NameNodePages;
+use hadoop_peers::reason;
 use hadoop_process::plural::counted;
 use hadoop_process::tools::shell::quote;
 use regex::Regex;

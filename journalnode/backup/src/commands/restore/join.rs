@@ -7,7 +7,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result, bail, ensure};
 use hadoop_conf::Configuration;
-use hadoop_health::reason;
+use hadoop_peers::reason;
 use hadoop_process::tools::time::now_ms;
 
 use super::console::{say, say_moved};

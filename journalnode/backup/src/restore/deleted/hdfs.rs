@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use anyhow::{Context, Result, ensure};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use hadoop_health::file_system::FileSystemClient;
-use hadoop_health::reason;
 use hadoop_ipc::client::ClientError;
+use hadoop_peers::file_system::FileSystemClient;
+use hadoop_peers::reason;
 use hadoop_process::tools::shell::quote;
 use hadoop_proto::client_protocol::{AclEntry, FileStatus, QuotaUsage, XAttr};
 use journalnode_log::editlog::operation::{AttributeChange, split_path};

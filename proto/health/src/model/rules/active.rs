@@ -2,13 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use super::names::{advice, brief, list, step};
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::{JournalQuorum, PartFailure, PollError, SyncState, is_restricted, list};
+
+use super::names::{advice, brief, step};
 use super::{Opinion, Situation, agreement, edit_log, steps, takeover, writes};
-use crate::model::journal::quorum::JournalQuorum;
-use crate::model::journal::sync_state::SyncState;
-use crate::model::namenode::{Health, NameNodeInfo, NameNodeState};
-use crate::model::parts::PartFailure;
-use crate::model::poll_error::{PollError, is_restricted};
+use crate::model::namenode::{Health, NameNodeInfo};
 use crate::model::verdict::{Level, Margin, Step};
 use crate::model::zookeeper::ZooKeeperRole;
 

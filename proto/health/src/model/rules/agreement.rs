@@ -2,10 +2,11 @@
 
 use hadoop_conf::keys::{AUTOMATIC_FAILOVER, SHARED_EDITS_DIR};
 use hadoop_conf::majority;
+use hadoop_peers::ha_service::NameNodeState;
 
 use super::Situation;
 use super::names::{advice, brief, host, step};
-use crate::model::namenode::{Fact, NameNodeInfo, NameNodeState};
+use crate::model::namenode::{Fact, NameNodeInfo};
 use crate::model::verdict::Step;
 
 pub(super) struct Difference {

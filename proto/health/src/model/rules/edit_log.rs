@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::{JournalNodeInfo, SyncState};
 use hadoop_process::tools::time::span;
 
 use super::names::{advice, brief, distinct, host, step};
 use super::{Opinion, Situation, namespace};
-use crate::model::journal::JournalNodeInfo;
-use crate::model::journal::sync_state::SyncState;
-use crate::model::namenode::{NameNodeInfo, NameNodeState};
+use crate::model::namenode::NameNodeInfo;
 use crate::model::tailing::CHECKPOINT_TIMEOUT_MS;
 use crate::model::verdict::Step;
 

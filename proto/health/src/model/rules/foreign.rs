@@ -1,8 +1,8 @@
 //! Recognizes the entries of `dfs.nameservices` that this cluster does not run.
 
+use hadoop_peers::state::{PollErrorKind, Text, error_kind};
+
 use crate::model::nameservice::{ClusterInfo, ForeignKind, ForeignNameservice, NameserviceInfo};
-use crate::model::poll_error::{PollErrorKind, error_kind};
-use crate::model::text::Text;
 
 /// Moves Routers and remote clusters from `nameservices` to `foreign`.
 pub(super) fn set_aside(cluster: &mut ClusterInfo) {

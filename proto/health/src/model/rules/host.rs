@@ -1,12 +1,13 @@
 //! The rules for faults that a controller has found on its NameNode's host.
 
-use super::names::{advice, brief, host, list, namenode, step};
+use super::names::{advice, brief, host, namenode, step};
 use super::{HostFault, Situation, agreement, edit_log, namespace};
-use crate::model::host::{AccessResult, JournalAccess, StartObstacle};
-use crate::model::namenode::{Health, NameNodeInfo, NameNodeState};
-use crate::model::poll_error::is_restricted;
+use crate::model::host::StartObstacle;
+use crate::model::namenode::{Health, NameNodeInfo};
 use crate::model::verdict::Step;
 use hadoop_conf::majority;
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::{AccessResult, JournalAccess, is_restricted, list};
 
 impl HostFault {
     fn new(node: &NameNodeInfo, why: String, remedy: &str, command: impl Into<String>) -> Self {

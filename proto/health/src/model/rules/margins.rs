@@ -1,12 +1,11 @@
 //! Margins: the number of JournalNodes and ZooKeeper servers that can still fail.
 
 use hadoop_conf::is_majority_lost;
+use hadoop_peers::state::{JournalQuorum, PollErrorKind, is_restricted};
 
 use super::names::{holder, namenode};
-use crate::model::journal::quorum::JournalQuorum;
 use crate::model::namenode::NameNodeInfo;
 use crate::model::nameservice::NameserviceInfo;
-use crate::model::poll_error::{PollErrorKind, is_restricted};
 use crate::model::verdict::Margin;
 use crate::model::zookeeper::{EnsembleInfo, ZooKeeperRole};
 

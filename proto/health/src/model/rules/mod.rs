@@ -23,17 +23,17 @@ mod tests;
 mod unchecked;
 mod writes;
 
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::{JournalQuorum, Text, list};
 use itertools::Itertools;
 
-use names::{argument, brief, host, list, step};
+use names::{argument, brief, host, step};
 
 use super::election::Election;
-use super::journal::quorum::JournalQuorum;
-use super::namenode::{NameNodeInfo, NameNodeState};
+use super::namenode::NameNodeInfo;
 use super::nameservice::{ClusterInfo, NameserviceInfo};
-use super::skipped_check::SkippedCheck;
 use super::prediction::Prediction;
-use super::text::Text;
+use super::skipped_check::SkippedCheck;
 use super::verdict::{Level, Margin, Margins, Step, Verdict};
 
 impl ClusterInfo {

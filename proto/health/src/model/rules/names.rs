@@ -1,6 +1,6 @@
 //! Formats names for use in sentences and commands, and builds steps from them.
 
-pub(super) use crate::model::short_names::{brief, distinct, host, list};
+pub(super) use crate::model::short_names::{brief, distinct, host};
 
 use crate::model::nameservice::NameserviceInfo;
 use crate::model::verdict::Step;

@@ -1,14 +1,13 @@
 //! The rules for a NameNode whose namespace does not fit the journal. The remedy erases that
 //! namespace, so it is given only if another NameNode is known to have the right one.
 
+use hadoop_peers::state::{AccessResult, JournalNodeInfo, Text};
 use hadoop_process::tools::shell::quote;
 
 use super::names::{advice, brief, host, step};
 use super::{HostFault, Situation};
-use crate::model::host::{AccessResult, StartObstacle};
-use crate::model::journal::JournalNodeInfo;
+use crate::model::host::StartObstacle;
 use crate::model::namenode::NameNodeInfo;
-use crate::model::text::Text;
 
 const WAIT_FOR_ACTIVE: &str = "Once another NameNode is active, check the status again:";
 

@@ -1,12 +1,13 @@
 //! The rules for a nameservice in which no NameNode reports that it is active.
 
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::{PollError, PollErrorKind, Suspension, error_kind, is_restricted, list};
+
 use super::margins::is_quorum_lost;
-use super::names::{advice, argument, brief, list, namenode, step};
+use super::names::{advice, argument, brief, namenode, step};
 use super::{Opinion, Situation, host, not_serving, outage_steps, steps, takeover, writes};
 use crate::model::election::OngoingFailover;
-use crate::model::namenode::{Condition, Health, NameNodeInfo, NameNodeState};
-use crate::model::poll_error::{PollError, PollErrorKind, error_kind, is_restricted};
-use crate::model::suspension::Suspension;
+use crate::model::namenode::{Condition, Health, NameNodeInfo};
 use crate::model::verdict::{Level, Margin, Step};
 
 /// A failover that takes longer than this needs an operator's attention.

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::{is_restricted, list};
 use hadoop_process::tools::time::span;
 
-use super::names::{brief, host, list, step};
+use super::names::{brief, host, step};
 use super::steps::leave_safe_mode;
 use super::{Opinion, Situation};
-use crate::model::namenode::{NameNodeInfo, NameNodeState, SafeMode, Stall, StallSign};
-use crate::model::poll_error::is_restricted;
+use crate::model::namenode::{NameNodeInfo, SafeMode, Stall, StallSign};
 use crate::model::verdict::{Level, Step};
 
 /// Overrides the assessment of a nameservice if its active NameNode is not serving writes.

@@ -3,10 +3,12 @@
 //! The last active NameNode needs no fencing once it runs as a standby. If its host responds, the
 //! steps therefore start that NameNode and its controller, and manual fencing is the last resort.
 
+use hadoop_peers::ha_service::NameNodeState;
+
 use super::names::{advice, argument, brief, namenode, step};
 use super::{Situation, edit_log, steps};
 use crate::model::election::OngoingFailover;
-use crate::model::namenode::{NameNodeInfo, NameNodeState};
+use crate::model::namenode::NameNodeInfo;
 use crate::model::verdict::Step;
 
 /// Returns the repair steps for all servers, except for the NameNode with the ID `skipped`.

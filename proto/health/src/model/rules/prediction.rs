@@ -1,9 +1,11 @@
 //! Predicts the consequences of a crash of the active NameNode, and of the loss of its host.
 
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::JournalQuorum;
+
 use super::names::host;
 use super::{Situation, takeover};
-use crate::model::journal::quorum::JournalQuorum;
-use crate::model::namenode::{NameNodeInfo, NameNodeState, Readiness};
+use crate::model::namenode::{NameNodeInfo, Readiness};
 use crate::model::prediction::{Prediction, QuorumKind, Takeover};
 use crate::model::verdict::Margin;
 

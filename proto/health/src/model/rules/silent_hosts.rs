@@ -1,12 +1,12 @@
 //! The hosts on which no server responds. No command can run on such a host, so one step replaces
 //! the steps for all their servers.
 
+use hadoop_peers::state::{PollErrorKind, Polled, error_kind};
 use itertools::Itertools;
 
 use super::Situation;
 use super::names::{advice, brief, host};
 use crate::model::nameservice::NameserviceInfo;
-use crate::model::poll_error::{PollErrorKind, Polled, error_kind};
 use crate::model::short_names::label;
 use crate::model::verdict::Step;
 use crate::model::zookeeper::{EnsembleInfo, ZooKeeperRole};

@@ -7,21 +7,18 @@ use std::time::Duration;
 
 use hadoop_conf::keys::{HA_ZKFC_PORT, HA_ZOOKEEPER_QUORUM};
 use hadoop_conf::{is_majority_lost, majority};
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::{
+    Implementation, JournalNodeInfo, JournalQuorum, PollErrorKind, Suspension, SyncState,
+    error_kind, list,
+};
 use hadoop_process::tools::shell::quote;
 use hadoop_process::tools::time::{span, utc};
 
-use super::names::{advice, argument, brief, distinct, host, list, step};
+use super::names::{advice, argument, brief, distinct, host, step};
 use super::{Situation, edit_log, following, namespace, takeover};
 use crate::model::election::FencingTest;
-use crate::model::journal::JournalNodeInfo;
-use crate::model::journal::quorum::JournalQuorum;
-use crate::model::journal::sync_state::SyncState;
-use crate::model::namenode::{
-    Condition, Health, Implementation, NameNodeInfo, NameNodeState, Readiness, SafeMode,
-    SafeModeCause,
-};
-use crate::model::poll_error::{PollErrorKind, error_kind};
-use crate::model::suspension::Suspension;
+use crate::model::namenode::{Condition, Health, NameNodeInfo, Readiness, SafeMode, SafeModeCause};
 use crate::model::verdict::Step;
 use crate::model::zookeeper::ZooKeeperRole;
 

@@ -1,16 +1,17 @@
 //! Whether a standby would take over from the active NameNode.
 
 use hadoop_conf::majority;
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::{
+    AccessResult, JournalNodeInfo, JournalQuorum, PollErrorKind, Polled, error_kind, is_restricted,
+    list,
+};
 
 use super::margins::{self, summary};
-use super::names::{brief, host, list};
+use super::names::{brief, host};
 use super::{Obstacle, Situation, edit_log, following};
 use crate::model::election::FencingVerdict;
-use crate::model::host::AccessResult;
-use crate::model::journal::JournalNodeInfo;
-use crate::model::journal::quorum::JournalQuorum;
-use crate::model::namenode::{Health, NameNodeInfo, NameNodeState, Readiness, SelfFencing};
-use crate::model::poll_error::{PollErrorKind, Polled, error_kind, is_restricted};
+use crate::model::namenode::{Health, NameNodeInfo, Readiness, SelfFencing};
 use crate::model::prediction::Precondition;
 use crate::model::verdict::Margin;
 

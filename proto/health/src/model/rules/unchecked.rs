@@ -1,11 +1,12 @@
 //! Lists the skipped checks and the users who can run them, grouped by kind of server.
 
-use super::names::{brief, distinct, host, list};
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::{AccessResult, Implementation, PollError, PollErrorKind, Polled, list};
+
+use super::names::{brief, distinct, host};
 use crate::model::election::FencingVerdict;
-use crate::model::host::AccessResult;
-use crate::model::namenode::{Implementation, NameNodeInfo, NameNodeState};
+use crate::model::namenode::NameNodeInfo;
 use crate::model::nameservice::{ClusterInfo, NameserviceInfo};
-use crate::model::poll_error::{PollError, PollErrorKind, Polled};
 use crate::model::skipped_check::SkippedCheck;
 use crate::model::zookeeper::ZooKeeperRole;
 

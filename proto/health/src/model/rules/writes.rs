@@ -1,7 +1,8 @@
 //! Decides whether clients can write. The result is true or "unknown", and never a guess.
 
+use hadoop_peers::state::JournalQuorum;
+
 use super::Situation;
-use crate::model::journal::quorum::JournalQuorum;
 use crate::model::namenode::{Condition, NameNodeInfo};
 use crate::model::verdict::Writes;
 

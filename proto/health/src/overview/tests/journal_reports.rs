@@ -1,10 +1,12 @@
+//! Tests the way from the JournalNodes' reports to the overview.
+
+use hadoop_peers::state::{
+    ExpectedTxids, Hours, JournalInfo, JournalNode, JournalNodeHours, JournalNodeInfo,
+    JournalReport, PollError, PollErrorKind, RestartReport, ShutdownPhase, Standing, SyncState,
+};
 use serde_json::{Value, json};
 
-use crate::model::{
-    ExpectedTxids, Hours, JournalInfo, JournalNodeHours, JournalNodeInfo, PollError,
-    PollErrorKind, RestartReport, ShutdownPhase, Standing, SyncState,
-};
-use crate::overview::{Journal, JournalNode, JournalReport};
+use crate::overview::Journal;
 
 fn report(last_txid: u64, standing: Standing) -> JournalReport {
     JournalReport {
@@ -130,8 +132,7 @@ fn a_recent_write_to_hadoop_journalnodes_indicates_a_writer() {
 #[test]
 fn what_a_majority_has_is_committed() {
     let committed = |txids: &[u64]| {
-        let javas =
-            |txid| JournalReport { committed_txid: None, ..report(txid, Standing::Idle) };
+        let javas = |txid| JournalReport { committed_txid: None, ..report(txid, Standing::Idle) };
         committed(&txids.iter().copied().map(javas).collect::<Vec<_>>())
     };
     assert_eq!(committed(&[7, 9, 8]), Some(8));

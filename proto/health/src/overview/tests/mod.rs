@@ -1,16 +1,19 @@
 //! Tests the health assessments of the sample cluster states and of randomly corrupted states.
 
+mod journal_reports;
 mod rules;
 
 use std::collections::BTreeSet;
 
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::Text;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
 use serde_json::{Value, json};
 
 use super::Overview;
-use crate::model::{Level, NameNodeState, Text};
+use crate::model::Level;
 
 impl Overview {
     fn to_text(&self) -> String {

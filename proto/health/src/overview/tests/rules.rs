@@ -1,11 +1,13 @@
 //! Tests each assessment rule by making a single change to a sample cluster.
 
-use super::state;
-use crate::model::{
-    ClusterInfo, Election, JournalInfo, Level, NameNodeState, Pause, PollError, PollErrorKind,
-    Standing, SyncState, Verdict,
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::{
+    JournalInfo, JournalNode, PollError, PollErrorKind, Standing, SyncState,
 };
-use crate::overview::{JournalNode, NameNode, Overview};
+
+use super::state;
+use crate::model::{ClusterInfo, Election, Level, Pause, Verdict};
+use crate::overview::{NameNode, Overview};
 
 const ALL_WELL: &str = include_str!("../testdata/all-well.json");
 const NO_ACTIVE: &str = include_str!("../testdata/no-active.json");

@@ -6,14 +6,15 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use hadoop_conf::{Configuration, Environment, TimeUnit};
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::namenode::{LIVE_NODES, NameNodePages, UPTIME};
+use hadoop_peers::state::{PollError, PollErrorKind, Polled};
 use serde::Deserialize;
 use tokio::time::{Instant, sleep};
 
 use super::rules::{
     AdminState, Backlog, DataNode, DataNodeVerdict, Judgement, Report, Timing, judge,
 };
-use crate::model::{NameNodeState, PollError, PollErrorKind, Polled};
-use crate::namenode::{LIVE_NODES, NameNodePages, UPTIME};
 
 const DEAD_NODES: &str = "NameNodeInfo::DeadNodes";
 /// Hadoop caches the bean `FSNamesystem` for 10 s, but not these beans.

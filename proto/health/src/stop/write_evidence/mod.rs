@@ -15,8 +15,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::quorum::{Member, QuorumState};
-use crate::model::SyncState;
+use hadoop_peers::restart::{Member, QuorumState};
+use hadoop_peers::state::SyncState;
 
 /// What a series of polls has shown about the writer's connections.
 #[derive(Debug)]

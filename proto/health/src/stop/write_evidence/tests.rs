@@ -1,10 +1,10 @@
+use hadoop_peers::restart::quorum;
+use hadoop_peers::state::{PollError, PollErrorKind};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 
 use super::SyncState::{Excluded, InSync, Lagging, Resuming};
 use super::*;
-use crate::model::{PollError, PollErrorKind};
-use crate::stop::quorum::quorum;
 
 const MAX_IDLE: Duration = Duration::from_secs(11);
 

@@ -24,7 +24,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::quorum::{Member, QuorumState, TestFinding};
-use crate::model::SyncState;
+use crate::state::SyncState;
 
 /// A writer that has been silent for this long is idle. A busy writer is never made to read,
 /// because it would have to scan a long segment.

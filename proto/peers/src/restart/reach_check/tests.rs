@@ -1,10 +1,10 @@
-use crate::model::ShutdownPhase;
+use crate::state::ShutdownPhase;
 
 use super::ReachStep::{AwaitClosedConnections, AwaitWrite, DelayedRead, Done, Read};
 use super::SyncState::{Excluded, InSync, Resuming};
 use super::TestFinding::{NotReachedByWriter, Untestable};
 use super::*;
-use crate::stop::quorum::quorum;
+use crate::restart::quorum;
 
 const MAX_IDLE: Duration = Duration::from_secs(11);
 

@@ -1,18 +1,8 @@
-//! Converts a JournalNode's report to the cluster model.
+//! Converts a JournalNode's report to the node's state.
 
-use super::model::JournalNode;
-use super::reports::JournalReport;
-use crate::model::{
-    Implementation, JournalNodeInfo, PollError, PollErrorKind, Polled, SyncState, Text,
-};
-
-pub(super) fn error(kind: PollErrorKind, message: Option<&Text>) -> PollError {
-    PollError { kind, message: message.cloned().unwrap_or_default() }
-}
-
-pub(super) fn implementation(is_java: bool) -> Implementation {
-    if is_java { Implementation::Hadoop } else { Implementation::Rust }
-}
+use super::report::JournalNode;
+use super::report::JournalReport;
+use crate::state::{Implementation, JournalNodeInfo, PollError, Polled, SyncState};
 
 impl From<JournalReport> for JournalNodeInfo {
     fn from(report: JournalReport) -> Self {
@@ -29,7 +19,7 @@ impl From<JournalReport> for JournalNodeInfo {
             damaged_segments: report.damaged_segments,
             damaged_first_txids: report.damaged_first_txids.unwrap_or_default(),
             failed_parts: report.failed_parts,
-            ..journalnode(node)
+            ..Self::from(node)
         }
     }
 }
@@ -37,27 +27,29 @@ impl From<JournalReport> for JournalNodeInfo {
 fn reported_state(node: &JournalNode) -> Polled<SyncState> {
     match node.state.as_ref().ok_or_else(PollError::not_polled)? {
         Ok(state) => Ok(node.sync_state.unwrap_or(*state)),
-        Err(failure) => Err(error(failure.kind, node.reason.as_ref())),
+        Err(failure) => Err(PollError::reported(failure.kind, node.reason.as_ref())),
     }
 }
 
-pub(super) fn journalnode(node: JournalNode) -> JournalNodeInfo {
-    JournalNodeInfo {
-        state: reported_state(&node),
-        address: node.address,
-        reason: node.reason,
-        standing: node.standing,
-        implementation: node.java.map(implementation),
-        last_txid: node.last_txid,
-        lag_txns: node.lag_txns,
-        sync_p50_micros: node.sync_p50_micros,
-        sync_p99_micros: node.sync_p99_micros,
-        free_bytes: node.free_bytes,
-        reserve_bytes: node.reserve_bytes,
-        last_write_ms: node.last_write_ms,
-        as_of_ms: node.as_of_ms,
-        promised_epoch: node.promised_epoch,
-        web_address: node.web_address,
-        ..JournalNodeInfo::default()
+impl From<JournalNode> for JournalNodeInfo {
+    fn from(node: JournalNode) -> Self {
+        Self {
+            state: reported_state(&node),
+            address: node.address,
+            reason: node.reason,
+            standing: node.standing,
+            implementation: node.java.map(Implementation::from_java_flag),
+            last_txid: node.last_txid,
+            lag_txns: node.lag_txns,
+            sync_p50_micros: node.sync_p50_micros,
+            sync_p99_micros: node.sync_p99_micros,
+            free_bytes: node.free_bytes,
+            reserve_bytes: node.reserve_bytes,
+            last_write_ms: node.last_write_ms,
+            as_of_ms: node.as_of_ms,
+            promised_epoch: node.promised_epoch,
+            web_address: node.web_address,
+            ..Self::default()
+        }
     }
 }

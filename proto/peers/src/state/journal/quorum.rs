@@ -5,7 +5,7 @@ use hadoop_conf::majority;
 
 use super::sync_state::SyncState;
 use super::{JournalInfo, JournalNodeInfo};
-use crate::model::poll_error::{PollError, PollErrorKind};
+use crate::state::{PollError, PollErrorKind};
 
 /// Whether a NameNode can write to a majority of the JournalNodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,7 +23,7 @@ pub enum JournalQuorum {
 impl JournalNodeInfo {
     /// Whether the node is known to count towards the quorum. An existing writer needs nodes that
     /// are in sync. A NameNode that becomes active starts a new segment on all available nodes.
-    pub(crate) fn works(&self, has_writer: bool) -> bool {
+    pub fn works(&self, has_writer: bool) -> bool {
         if has_writer { self.is(SyncState::InSync) } else { self.is_available() }
     }
 }

@@ -1,3 +1,15 @@
+//! The report that a JournalNode sends over Hadoop RPC, as JSON. [`JournalNode`] is also a part of
+//! `/overview.json`, so keys are only added.
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Deserializer, Serialize};
+
+use super::state_key;
+use crate::state::{
+    Archive, Hours, JournalPartFailures, Polled, RestartReport, Standing, SyncState, Text,
+    full_disk,
+};
+
 /// The state of a journal, as reported by one JournalNode. A new field must be optional, because
 /// the nodes of the previous release do not send it.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::model::{PollError, PollErrorKind, Polled, SyncState};
+use crate::state::{PollError, PollErrorKind, Polled, SyncState};
 
 pub(super) fn serialize<S: Serializer>(
     state: &Option<Polled<SyncState>>,

@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use hadoop_health::web::HttpClient;
+use hadoop_peers::web::HttpClient;
 use http_body_util::BodyExt;
 use hyper::body::Incoming;
 use hyper::header::CONTENT_LENGTH;

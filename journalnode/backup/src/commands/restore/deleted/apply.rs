@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use anyhow::{Context, Result, ensure};
-use hadoop_health::reason;
 use hadoop_ipc::client::ClientError;
+use hadoop_peers::reason;
 use hadoop_process::plural::counted;
 use hadoop_process::tools::shell::quote;
 use journalnode_log::editlog::operation::split_path;

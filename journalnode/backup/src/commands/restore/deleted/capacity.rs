@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashSet};
 
 use anyhow::Result;
-use hadoop_health::reason;
+use hadoop_peers::reason;
 use hadoop_process::tools::shell::quote;
 use hadoop_proto::client_protocol::{FileStatus, QuotaUsage};
 use journalnode_log::editlog::operation::split_path;

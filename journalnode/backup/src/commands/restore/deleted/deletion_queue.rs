@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use hadoop_health::namenode::NameNodePages;
+use hadoop_peers::namenode::NameNodePages;
 use hadoop_process::plural::counted;
 use hadoop_process::tools::shell::quote;
 use hadoop_process::tools::time::now_ms;

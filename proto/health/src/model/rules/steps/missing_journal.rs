@@ -1,7 +1,7 @@
 //! The advice for a JournalNode that has lost its journal.
 
-use crate::model::journal::JournalNodeInfo;
-use crate::model::namenode::Implementation;
+use hadoop_peers::state::{Implementation, JournalNodeInfo};
+
 use crate::model::rules::Situation;
 use crate::model::rules::names::{host, step};
 use crate::model::verdict::Step;

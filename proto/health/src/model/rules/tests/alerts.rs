@@ -1,13 +1,13 @@
 //! Checks that the shipped alerts and the verdict agree.
 
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::PollErrorKind::Silent;
+use hadoop_peers::state::{Archive, PartFailure, SyncState};
+
 use super::super::edit_log::{MAX_OBSERVER_LAG_TXNS, MAX_TXNS_SINCE_CHECKPOINT};
 use super::super::steps::OLD_BACKUP_MS;
 use super::{failed, healthy, judged};
-use crate::model::PollErrorKind::Silent;
-use crate::model::{
-    Archive, Level, NameNodeProgress, NameNodeState, NameserviceInfo, PartFailure, SafeMode,
-    ServiceCheck, SyncState, Verdict,
-};
+use crate::model::{Level, NameNodeProgress, NameserviceInfo, SafeMode, ServiceCheck, Verdict};
 
 const ALERTS: &str = include_str!("../../../../../../docs/examples/prometheus/alerts.yaml");
 

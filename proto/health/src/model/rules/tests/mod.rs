@@ -7,13 +7,15 @@ mod takeover;
 mod turned_off;
 mod unknowns;
 
-use crate::model::PollErrorKind::{
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::PollErrorKind::{
     self, Denied, NotLoggedIn, Refused, Silent, Unavailable, UnknownProtocol,
 };
+use hadoop_peers::state::{Implementation, JournalInfo, PollError, Polled, Suspension, SyncState};
+
 use crate::model::{
-    ClusterInfo, Condition, Election, Health, Implementation, JournalInfo, Level, NameNodeState,
-    NameserviceInfo, PollError, Polled, SafeMode, ServiceCheck, Stall, StallSign, Suspension,
-    SyncState, Verdict, Writes, ZooKeeperRole,
+    ClusterInfo, Condition, Election, Health, Level, NameserviceInfo, SafeMode, ServiceCheck,
+    Stall, StallSign, Verdict, Writes, ZooKeeperRole,
 };
 use crate::overview::Overview;
 

@@ -4,13 +4,15 @@
 
 use std::collections::BTreeMap;
 
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::PollErrorKind::{self, Refused, Silent};
+use hadoop_peers::state::{JournalQuorum, Polled, SyncState};
 use itertools::{Itertools, iproduct};
 
 use super::{failed, healthy};
-use crate::model::PollErrorKind::{self, Refused, Silent};
 use crate::model::{
-    ClusterInfo, Election, JournalQuorum, Level, Lock, NameNodeState, NameserviceInfo,
-    OngoingFailover, Polled, Step, SyncState, Writes, ZooKeeperRole,
+    ClusterInfo, Election, Level, Lock, NameserviceInfo, OngoingFailover, Step, Writes,
+    ZooKeeperRole,
 };
 
 const HOSTS: [&str; 5] = ["nn01", "nn02", "node1", "node2", "node3"];

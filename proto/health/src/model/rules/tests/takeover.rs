@@ -1,13 +1,14 @@
 //! Tests the prediction of a takeover, and the advice for a NameNode that could not take over.
 
 use hadoop_conf::keys::{AUTOMATIC_FAILOVER, SHARED_EDITS_DIR};
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::AccessResult::{self, NoDownload, NoRpc, OtherNamespace, Unknown, Works};
+use hadoop_peers::state::PollErrorKind::{Failed, Refused, Silent};
+use hadoop_peers::state::{FinalizedSegment, JournalAccess, JournalNodeDetails};
 
 use super::{commands, failed, healthy, judged};
-use crate::model::AccessResult::{self, NoDownload, NoRpc, OtherNamespace, Unknown, Works};
-use crate::model::PollErrorKind::{Failed, Refused, Silent};
 use crate::model::{
-    Fact, FinalizedSegment, JournalAccess, JournalNodeDetails, Level, NameNodeProgress,
-    NameNodeState, NameserviceInfo, StoredNamespace, Verdict, Writes,
+    Fact, Level, NameNodeProgress, NameserviceInfo, StoredNamespace, Verdict, Writes,
 };
 
 const COPY: &str = "mv '/a b/current' '/a b/current'.saved-$(date +%s) && hdfs namenode \

@@ -1,7 +1,9 @@
 //! Tests that the verdict neither waits for nor promises a feature that is turned off.
 
+use hadoop_peers::state::{Implementation, SyncState};
+
 use super::{commands, judged};
-use crate::model::{FencingTest, Implementation, Level, SelfFencing, SyncState};
+use crate::model::{FencingTest, Level, SelfFencing};
 
 #[test]
 fn a_disabled_fencing_test_is_listed_but_needs_no_action() {

@@ -1,10 +1,11 @@
 //! Tests that missing information becomes neither an outage nor a claim.
 
+use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::state::PollErrorKind::{Busy, LateTicket, Refused, Silent};
+use hadoop_peers::state::Suspension;
+
 use super::{commands, failed, judged};
-use crate::model::PollErrorKind::{Busy, LateTicket, Refused, Silent};
-use crate::model::{
-    Condition, Fact, LateRole, Level, NameNodeState, SafeMode, ServiceCheck, Suspension,
-};
+use crate::model::{Condition, Fact, LateRole, Level, SafeMode, ServiceCheck};
 
 #[test]
 fn nobody_is_told_to_stop_a_slow_namenode() {
