@@ -213,7 +213,7 @@ mod tests {
     fn random_path(random: &mut ChaCha8Rng, parts: &[&[u8]], min_depth: usize) -> Vec<u8> {
         let mut path = Vec::new();
         for _ in 0..random.random_range(min_depth..5) {
-            path.push(b'/');
+            path.extend(b"/");
             for _ in 0..*[1, 1, 1, 2, 3].choose(random).unwrap() {
                 path.extend(*parts.choose(random).unwrap());
             }

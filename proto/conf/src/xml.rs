@@ -68,7 +68,6 @@ pub(super) fn parse_properties(
         attributes_limit: MAX_ATTRIBUTES,
         namespaces_limit: MAX_NAMESPACES,
         entity_resolver: Some(&external),
-        ..ParsingOptions::default()
     };
     let document = Document::parse_with_options(text, options).map_err(|e| malformed(path, &e))?;
     let mut parser = PropertyParser { path: path.to_owned(), ..PropertyParser::default() };

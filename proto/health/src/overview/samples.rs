@@ -5,7 +5,6 @@ use hadoop_peers::state::{
 };
 
 use super::model::{NameNode, Nameservice, Overview, ZooKeeper, ZooKeeperServer};
-use crate::model::snapshot_failure;
 use crate::model::{
     ClusterInfo, ControllerInfo, EnsembleInfo, Health, NameNodeInfo, NameNodeProgress,
     NameserviceInfo, Readiness, SelfFencing, ZooKeeperRole, ZooKeeperServerInfo,

@@ -2,12 +2,11 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use journalnode_log::storage::disk::{DiskError, DiskFile, HeldLock};
+use journalnode_log::storage::disk::{DiskError, DiskFile, DiskOperation, HeldLock};
 use parking_lot::Mutex;
 
 use super::Lie;
 use super::state::{NodeId, PlannedResult, State, failed, off};
-use crate::storage::disk::DiskOperation;
 
 /// An open file of a [`FaultyDisk`](super::FaultyDisk). A crash invalidates it.
 #[derive(Debug)]

@@ -21,12 +21,11 @@ use std::sync::Arc;
 
 use file::{FaultyFile, FaultyLock};
 use journalnode_log::storage::disk::{
-    Disk, DiskError, DiskFile, Entry, EntryKind, LockAttempt, OpenMode,
+    Disk, DiskError, DiskFile, DiskOperation, Entry, EntryKind, LockAttempt, OpenMode,
 };
 use parking_lot::{Mutex, MutexGuard};
 use state::{DirNode, FileNode, Node, PlannedResult, State, failed, off};
 
-use super::DiskOperation;
 /// The simulated disk. Clones share the same state.
 #[derive(Clone, Debug)]
 pub struct FaultyDisk {

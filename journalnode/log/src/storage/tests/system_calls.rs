@@ -6,7 +6,7 @@ use std::{env, fs};
 
 use rustix::io::Errno;
 
-use crate::storage::disk::{Disk, DiskError, LockAttempt, RealDisk};
+use crate::storage::disk::{Disk, DiskError, DiskOperation, LockAttempt, RealDisk};
 
 /// The environment variable that marks the child process.
 const CHILD: &str = "JOURNALNODE_TEST_PRELOADED";
