@@ -219,12 +219,12 @@ fn a_job_a_second_version_and_an_unreadable_fsimage_need_a_choice_too() {
 fn the_discarded_amount_includes_open_and_appended_files() {
     let first_block = "open /f; allocate 1; add-block /f 1:0";
     for (script, amount) in [
-        ("close /f 1:70", "70 bytes\n"),
-        ("update /f 1:30", "30 bytes, plus an unknown amount in 1 block of"),
-        ("allocate 2; add-block /f 1:100 2:0", "100 bytes, plus an unknown amount in 1 block of"),
-        ("allocate 2; add-block /f 1:100 2:0; update /f 1:100; close /f 1:100", "100 bytes\n"),
-        ("mv /f /g; open /f; allocate 2; add-block /f 2:0", "0 bytes, plus an unknown amount in 2"),
-        ("close /f 1:70; update /old 9:5; close /old 9:8", "70 bytes, plus an unknown amount in 1"),
+        ("close /f 1:70", "70 B\n"),
+        ("update /f 1:30", "30 B, plus an unknown amount in 1 block of"),
+        ("allocate 2; add-block /f 1:100 2:0", "100 B, plus an unknown amount in 1 block of"),
+        ("allocate 2; add-block /f 1:100 2:0; update /f 1:100; close /f 1:100", "100 B\n"),
+        ("mv /f /g; open /f; allocate 2; add-block /f 2:0", "0 B, plus an unknown amount in 2"),
+        ("close /f 1:70; update /old 9:5; close /old 9:8", "70 B, plus an unknown amount in 1"),
     ] {
         let archived = Archived::new(&format!("mkdir /d; {first_block}; {script}"));
         let ended = archived.site.restore(&["--to-txid", "1", "--dry-run"]);

@@ -13,6 +13,7 @@ use anyhow::{Result, ensure};
 use bytes::Bytes;
 use futures_util::TryStreamExt;
 use hadoop_peers::web::root_cause;
+use hadoop_process::tools::size;
 use object_store::buffered::BufWriter;
 use object_store::path::Path;
 use object_store::{ObjectStore, ObjectStoreExt, PutPayload};
@@ -206,8 +207,8 @@ impl Store {
         let found = self.client().get(&self.path(name)).await.map_err(failed)?;
         ensure!(
             found.meta.size <= MAX_SMALL_OBJECT_BYTES,
-            "{self}/{name} is damaged: it is larger than {} MiB",
-            MAX_SMALL_OBJECT_BYTES >> 20
+            "{self}/{name} is damaged: it is larger than {}",
+            size(MAX_SMALL_OBJECT_BYTES)
         );
         found.bytes().await.map_err(failed)
     }

@@ -591,5 +591,5 @@ async fn huge_metadata_is_damage() {
     let path = archive.directory.path().join("CID-a.7/timeline-1000").join(name);
     fs::File::create(path).unwrap().set_len(4 << 30).unwrap();
     let problems = restorer.verify().await.unwrap().problems;
-    assert!(problems[0].ends_with("is larger than 16 MiB"), "{problems:?}");
+    assert!(problems[0].ends_with("is larger than 16.0 MiB"), "{problems:?}");
 }

@@ -6,6 +6,7 @@ use hadoop_peers::state::{
     PollError, PollErrorKind, Standing, SyncState,
 };
 use hadoop_process::tools::ToolExit;
+use hadoop_process::tools::size;
 use hadoop_process::tools::table::{self, Cell, shown};
 use hadoop_process::tools::terminal::{OutputStyle, Tone, line};
 use hadoop_process::tools::time::span;
@@ -283,13 +284,6 @@ fn ago(millis: u64, now: SystemTime) -> String {
     }
 }
 
-fn size(bytes: u64) -> String {
-    match bytes {
-        0..0x4000_0000 => format!("{} MiB", bytes >> 20),
-        _ => format!("{} GiB", bytes >> 30),
-    }
-}
-
 /// Returns all quorums as JSON. Unknown values are null.
 pub(super) fn to_json(statuses: &[QuorumStatus]) -> Value {
     let quorums: Vec<Value> = statuses.iter().map(quorum_json).collect();
@@ -434,7 +428,7 @@ mod tests {
         let expected = "\
 j, journal j: 0 of 2 in sync, 2 needed: NO QUORUM; committed 40
   NODE        STATE        EPOCH  WRITER  SEGMENT  LAST TXID  COMMITTED  LAG  SYNC P99  WROTE  FREE   INDEX              VERSION
-  n1:8485     excluded     2      2       8        40         40         0    1.25ms    -      5 GiB  rebuilding 3 of 9  3.4.3, r1
+  n1:8485     excluded     2      2       8        40         40         0    1.25ms    -      5.0 GiB  rebuilding 3 of 9  3.4.3, r1
   node2:8485  unreachable  -      -       -        -          -          -    -         -      -      -                  -
   n1:8485: the disk has been stalled for 3s
   n1:8485: the index is 33% built, 2 min 5 s left

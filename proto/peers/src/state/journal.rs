@@ -12,6 +12,7 @@ pub(super) mod sync_state;
 use std::ops::RangeInclusive;
 
 use hadoop_conf::{is_majority_lost, majority};
+use hadoop_process::tools::size;
 use serde::{Deserialize, Serialize};
 
 use self::report::FinalizedSegment;
@@ -184,9 +185,8 @@ pub struct IndexProgress {
 pub fn full_disk(free_bytes: Option<u64>, reserve_bytes: Option<u64>) -> Option<String> {
     let free = free_bytes?;
     let reserve = reserve_bytes?;
-    (free < reserve).then(|| {
-        format!("the disk is full ({} MiB free, {} MiB required)", free >> 20, reserve >> 20)
-    })
+    (free < reserve)
+        .then(|| format!("the disk is full ({} free, {} required)", size(free), size(reserve)))
 }
 
 impl Default for JournalNodeInfo {

@@ -11,8 +11,8 @@ use std::fmt::Display;
 use std::{io, process::ExitCode};
 
 /// Formats a size in the largest binary unit in which the value is at least 1, as in `1.5 GiB`.
-pub fn size(bytes: u64) -> impl Display {
-    bytesize::ByteSize(bytes).display().iec()
+pub fn size(bytes: u64) -> String {
+    bytesize::ByteSize(bytes).display().iec().to_string()
 }
 
 /// The outcome of a tool, as its exit status reports it to scripts.

@@ -6,7 +6,6 @@ use std::io::{self, IsTerminal, Write};
 use std::path::Path;
 
 use anyhow::{Result, ensure};
-use hadoop_process::plural::counted;
 use hadoop_process::tools::progress::Progress;
 use hadoop_process::tools::terminal::line;
 use hadoop_process::tools::time::{ago, now_ms, utc};
@@ -45,15 +44,6 @@ pub(super) fn say_moved(from: &Path, to: &Path) {
 /// Formats a time together with its age.
 pub(super) fn time_and_age(at_ms: u64) -> String {
     format!("{} ({})", utc(at_ms), ago(at_ms, now_ms()))
-}
-
-/// Formats a size in the largest unit in which the value is at least 1.
-pub(super) fn size(bytes: u64) -> String {
-    let power = bytes.checked_ilog2().unwrap_or(0) / 10;
-    match ["KiB", "MiB", "GiB", "TiB", "PiB", "EiB"].get((power as usize).wrapping_sub(1)) {
-        Some(unit) => format!("{:.1} {unit}", bytes as f64 / (1_u64 << (10 * power)) as f64),
-        None => counted(bytes, "byte"),
-    }
 }
 
 /// The values of `--yes` and `--force`.

@@ -3,10 +3,11 @@
 
 use hadoop_process::plural::counted;
 use hadoop_process::tools::shell::quote;
+use hadoop_process::tools::size;
 use hadoop_process::tools::time::{span, utc};
 use serde_json::{Value, json};
 
-use super::console::{say, size, time_and_age};
+use super::console::{say, time_and_age};
 use super::json_result::record;
 use crate::archive::{Loss, RestorePlan, Restorer, RollingUpgrade};
 

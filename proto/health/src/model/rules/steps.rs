@@ -13,6 +13,7 @@ use hadoop_peers::state::{
     error_kind, list,
 };
 use hadoop_process::tools::shell::quote;
+use hadoop_process::tools::size;
 use hadoop_process::tools::time::{span, utc};
 
 use super::names::{advice, argument, brief, distinct, host, step};
@@ -301,10 +302,10 @@ fn restore_name(node: &JournalNodeInfo, name: &str) -> Step {
 
 /// Returns the step for a JournalNode whose disk has no room for another segment.
 fn free_up_space(node: &JournalNodeInfo, name: &str) -> Step {
-    let free = node.free_bytes.unwrap_or(0) >> 20;
-    let required = node.reserve_bytes.unwrap_or(0) >> 20;
+    let free = size(node.free_bytes.unwrap_or(0));
+    let required = size(node.reserve_bytes.unwrap_or(0));
     let text = format!(
-        "The disk on {name} is full ({free} MiB free, {required} MiB required). Free up disk space:"
+        "The disk on {name} is full ({free} free, {required} required). Free up disk space:"
     );
     step(text, "df -h", Some(host(&node.address)))
 }
@@ -314,8 +315,8 @@ fn disk(node: &JournalNodeInfo, name: &str) -> Vec<Step> {
     let is_low = |bytes: &u64| *bytes < LOW_BYTES && node.full_disk().is_none();
     let low = node.free_bytes.filter(is_low).map(|bytes| {
         let text = format!(
-            "The disk on {name} is almost full ({} MiB free). Free up disk space:",
-            bytes >> 20
+            "The disk on {name} is almost full ({} free). Free up disk space:",
+            size(bytes)
         );
         step(text, "df -h", at)
     });

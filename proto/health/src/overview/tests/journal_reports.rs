@@ -112,7 +112,7 @@ fn a_full_disk_is_reported_before_its_consequences() {
     let node = &journal.nodes[1];
     assert_eq!(node.state, Some(Ok(SyncState::OutOfService)));
     assert_eq!(node.lag_txns, Some(2));
-    let why = "the disk is full (3 MiB free, 100 MiB required)";
+    let why = "the disk is full (3.0 MiB free, 100.0 MiB required)";
     assert_eq!(node.reason.as_deref(), Some(why));
 }
 

@@ -101,7 +101,7 @@ nsd1907: TROUBLE: No NameNode is active. Automatic failover is paused, so no sta
 "
     a_full_disk_is_named_and_no_roll_advised "disk-full.json" "\
 nsd1907: WARNING: nn1 is active. Losing one more JournalNode would make HDFS unavailable.
-  1. The disk on jn2 is full (0 MiB free, 64 MiB required). Free up disk space:
+  1. The disk on jn2 is full (0 B free, 64.0 MiB required). Free up disk space:
      on jn2:  df -h
 "
     each_nameservice_has_its_own_verdict "several-nameservices.json" "\

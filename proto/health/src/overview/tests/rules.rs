@@ -278,7 +278,7 @@ fn a_disk_is_reported_before_it_fails() {
     });
     assert_eq!(verdict.level, WARNING);
     assert_eq!(outline(&verdict).2, ["jn3: df -h", "jn1: df -h", "jn2: iostat -x 1"]);
-    assert!(verdict.steps[1].text.contains("700 MiB free"), "{verdict}");
+    assert!(verdict.steps[1].text.contains("700.0 MiB free"), "{verdict}");
     assert!(verdict.steps[2].text.contains("p99 sync latency: 2500 ms"), "{verdict}");
 }
 
@@ -508,7 +508,7 @@ fn the_remedy_for_a_full_disk_is_free_space_and_not_a_roll() {
         (node.free_bytes, node.reserve_bytes) = (Some(0), Some(100 << 20));
     });
     assert_eq!(outline(&verdict).2, ["jn2: df -h"]);
-    let text = "The disk on jn2 is full (0 MiB free, 100 MiB required). Free up disk space:";
+    let text = "The disk on jn2 is full (0 B free, 100.0 MiB required). Free up disk space:";
     assert_eq!(&*verdict.steps[0].text, text);
 }
 

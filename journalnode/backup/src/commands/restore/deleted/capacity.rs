@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, HashSet};
 use anyhow::Result;
 use hadoop_peers::reason;
 use hadoop_process::tools::shell::quote;
+use hadoop_process::tools::size;
 use hadoop_proto::client_protocol::{FileStatus, QuotaUsage};
 use journalnode_log::editlog::operation::split_path;
 
 use crate::archive::{is_within, lineage};
-use crate::commands::restore::console::{say, size};
+use crate::commands::restore::console::say;
 use crate::input::glob::escape_glob;
 use crate::restore::deleted::hdfs::RunningHdfs;
 use crate::restore::deleted::planner::{Action, Step};

@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 
 use hadoop_process::plural::counted;
 use hadoop_process::tools::shell::quote;
+use hadoop_process::tools::size;
 use hadoop_process::tools::time::utc;
 use hadoop_proto::client_protocol::FileStatus;
 use itertools::Itertools;
@@ -12,7 +13,7 @@ use journalnode_log::types::TxId;
 use serde_json::{Value, json};
 
 use crate::archive::common_ancestor;
-use crate::commands::restore::console::{say, size, time_and_age};
+use crate::commands::restore::console::{say, time_and_age};
 use crate::commands::restore::json_result::{append, record};
 use crate::commands::restore::point::format_ranges;
 use crate::restore::deleted::hdfs::or_root;
