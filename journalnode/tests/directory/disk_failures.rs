@@ -14,7 +14,6 @@ use journalnode_test_support::faulty_disk::FaultyDisk;
 use rustix::fs::{OFlags, fcntl_getfl};
 
 use super::fixture::{append, open_segment, records};
-use crate::storage::disk::DiskOperation;
 
 const ROOT: &str = "/journal";
 const SEGMENT: &str = "current/edits_inprogress_0000000000000000001";

@@ -124,7 +124,8 @@ fn measure_many_paths(file: &Path) -> Result<()> {
         time(&format!("changes, {label}"), command.args(patterns).arg("--files").arg(file), peer)
     };
     let peer = Some(("one path", search("one path", vec![PATH.to_owned()], None)?));
-    let cases: [(_, _, fn(usize) -> String); 6] = [
+    type Pattern = fn(usize) -> String;
+    let cases: [(_, _, Pattern); 6] = [
         ("paths with a common prefix", 1000, |n| format!("/data/db3/table{n}7")),
         ("paths without one", 1000, |n| format!("/{}{n}/x", ["data", "logs/app-", "", "u"][n % 4])),
         ("files", 1000, |n| {

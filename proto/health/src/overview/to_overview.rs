@@ -1,21 +1,12 @@
 //! Converts the cluster model to the types that define the format of `/overview.json`.
 
-use hadoop_peers::state::{
-    Implementation, JournalInfo, JournalNode, JournalNodeInfo, PollErrorKind, Polled, SyncState,
-    Text, is_restricted,
-};
+use hadoop_peers::state::{JournalInfo, JournalNode, Text, error_text, is_restricted};
 
 use crate::model::{
     ClusterInfo, EnsembleInfo, Health, NameNodeInfo, NameserviceInfo, Readiness,
     ZooKeeperServerInfo,
 };
 use crate::overview::{Journal, NameNode, Nameservice, Overview, ZooKeeper, ZooKeeperServer};
-
-/// Returns the error text if a value was polled and the poll failed.
-fn error_text<T>(fact: &Polled<T>) -> Option<Text> {
-    let error = fact.as_ref().err().filter(|error| error.kind != PollErrorKind::NotPolled)?;
-    Some(error.message.clone())
-}
 
 fn non_empty(text: &Text) -> Option<Text> {
     (!text.is_empty()).then(|| text.clone())
@@ -118,37 +109,8 @@ impl From<&JournalInfo> for Journal {
         Self {
             needed: journal.needed,
             committed_txid: journal.committed_txid,
-            nodes: journal.nodes.iter().map(journalnode).collect(),
+            nodes: journal.nodes.iter().map(JournalNode::from).collect(),
             archive: journal.archive.clone(),
         }
-    }
-}
-
-fn journalnode(node: &JournalNodeInfo) -> JournalNode {
-    let state = match &node.state {
-        Ok(SyncState::Excluded) if node.lag_txns > Some(0) => Some(Ok(SyncState::Lagging)),
-        Err(error) if error.kind == PollErrorKind::NotPolled => None,
-        state => Some(state.clone()),
-    };
-    JournalNode {
-        address: node.address.clone(),
-        state,
-        sync_state: node.state.clone().ok(),
-        standing: node.standing,
-        reason: error_text(&node.state)
-            .or_else(|| node.reason.clone())
-            .filter(|why| !why.is_empty()),
-        java: node.implementation.map(|program| program == Implementation::Hadoop),
-        last_txid: node.last_txid,
-        lag_txns: node.lag_txns,
-        sync_p50_micros: node.sync_p50_micros,
-        sync_p99_micros: node.sync_p99_micros,
-        free_bytes: node.free_bytes,
-        reserve_bytes: node.reserve_bytes,
-        last_write_ms: node.last_write_ms,
-        as_of_ms: node.as_of_ms,
-        promised_epoch: node.promised_epoch,
-        web_address: node.web_address.clone(),
-        access_denied: is_restricted(&node.state),
     }
 }

@@ -34,7 +34,7 @@ pub use journal::{
     LogEnd, full_disk, set_aside_foreign_nodes,
 };
 pub use parts::{FailedParts, JournalPartFailures, PartFailure};
-pub use poll_error::{PollError, PollErrorKind, Polled, error_kind, is_restricted};
+pub use poll_error::{PollError, PollErrorKind, Polled, error_kind, error_text, is_restricted};
 pub use sources::{SilentSource, Sources, record_poll};
 pub use suspension::Suspension;
 pub use text::{Text, list};

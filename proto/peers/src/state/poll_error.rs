@@ -93,3 +93,9 @@ pub fn is_restricted<T>(polled: &Polled<T>) -> bool {
 pub fn error_kind<T>(polled: &Polled<T>) -> Option<PollErrorKind> {
     polled.as_ref().err().map(|error| error.kind)
 }
+
+/// Returns the error text if a value was polled and the poll failed.
+pub fn error_text<T>(fact: &Polled<T>) -> Option<Text> {
+    let error = fact.as_ref().err().filter(|error| error.kind != PollErrorKind::NotPolled)?;
+    Some(error.message.clone())
+}

@@ -1,8 +1,10 @@
-//! Converts a JournalNode's report to the node's state.
+//! Converts between a JournalNode's report and the node's state.
 
-use super::report::JournalNode;
-use super::report::JournalReport;
-use crate::state::{Implementation, JournalNodeInfo, PollError, Polled, SyncState};
+use super::report::{JournalNode, JournalReport};
+use crate::state::{
+    Implementation, JournalNodeInfo, PollError, PollErrorKind, Polled, SyncState, error_text,
+    is_restricted,
+};
 
 impl From<JournalReport> for JournalNodeInfo {
     fn from(report: JournalReport) -> Self {
@@ -50,6 +52,37 @@ impl From<JournalNode> for JournalNodeInfo {
             promised_epoch: node.promised_epoch,
             web_address: node.web_address,
             ..Self::default()
+        }
+    }
+}
+
+impl From<&JournalNodeInfo> for JournalNode {
+    fn from(node: &JournalNodeInfo) -> Self {
+        let state = match &node.state {
+            Ok(SyncState::Excluded) if node.lag_txns > Some(0) => Some(Ok(SyncState::Lagging)),
+            Err(error) if error.kind == PollErrorKind::NotPolled => None,
+            state => Some(state.clone()),
+        };
+        Self {
+            address: node.address.clone(),
+            state,
+            sync_state: node.state.clone().ok(),
+            standing: node.standing,
+            reason: error_text(&node.state)
+                .or_else(|| node.reason.clone())
+                .filter(|why| !why.is_empty()),
+            java: node.implementation.map(|program| program == Implementation::Hadoop),
+            last_txid: node.last_txid,
+            lag_txns: node.lag_txns,
+            sync_p50_micros: node.sync_p50_micros,
+            sync_p99_micros: node.sync_p99_micros,
+            free_bytes: node.free_bytes,
+            reserve_bytes: node.reserve_bytes,
+            last_write_ms: node.last_write_ms,
+            as_of_ms: node.as_of_ms,
+            promised_epoch: node.promised_epoch,
+            web_address: node.web_address.clone(),
+            access_denied: is_restricted(&node.state),
         }
     }
 }
