@@ -78,3 +78,7 @@ pub struct Outgoing {
     /// The request header that identifies the writer; `None` for calls that are sent without it.
     pub info: Option<RequestInfo>,
 }
+
+/// The index of a node in the quorum, counted from 0 in the configured order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct NodeIndex(pub usize);
