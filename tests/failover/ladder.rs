@@ -203,6 +203,6 @@ fn under_a_pause(cluster: &mut Cluster, page: SocketAddrV4) -> Result<()> {
     await_seen(page, "nn1 is active.", |seen| {
         let last = &seen.failovers[0];
         let total_ms = last.phases.total_ms.unwrap_or(0);
-        last.why.cause.contains("nn2 failed") && u128::from(total_ms) >= outage.as_millis()
+        last.why.contains("nn2 failed") && u128::from(total_ms) >= outage.as_millis()
     })
 }

@@ -7,5 +7,5 @@ pub mod engine;
 mod node_client;
 mod options;
 
-pub use node_client::{NamespaceInfo, NodeClient, NodeManifest, call_nodes, names};
+pub use node_client::{NamespaceInfo, NodeClient, NodeManifest};
 pub use options::{QuorumOptions, Timeouts};

@@ -1,10 +1,7 @@
 mod write_calls;
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use futures_util::StreamExt;
-use futures_util::stream::FuturesUnordered;
 use hadoop_ipc::client::{ClientError, Target};
 use hadoop_peers::journal_client::JournalNodeClient;
 use hadoop_proto::qjournal::GetJournaledEditsResponseProto;
@@ -12,10 +9,10 @@ use hadoop_proto::{Message, Required};
 use journalnode_log::engine::ManifestEntry;
 use journalnode_log::types::{JournalId, StorageInfo, TxId};
 use journalnode_log::wire;
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::sleep;
 
 use super::QuorumOptions;
-use super::engine::{NodeFailure, NodeIndex, Operation, QuorumError, QuorumLost, Tally, Verdict};
+use super::engine::NodeFailure;
 
 /// A client for the journal on one node of the quorum.
 pub struct NodeClient {

@@ -3,9 +3,10 @@
 use std::sync::Arc;
 
 use hadoop_ipc::client::Target;
-use journalnode_client::quorum::{NodeClient, call_nodes};
+use journalnode_client::quorum::NodeClient;
 use journalnode_log::types::JournalId;
 
+use super::calls::call_nodes;
 use super::engine::{Operation, QuorumError, Tally};
 use super::{NamespaceInfo, QuorumOptions};
 

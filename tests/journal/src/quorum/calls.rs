@@ -1,7 +1,19 @@
+//! Calls all nodes of a quorum at once.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+use journalnode_client::quorum::NodeClient;
+use tokio::time::{Instant, timeout_at};
+
+use super::engine::{NodeFailure, NodeIndex, Operation, QuorumError, QuorumLost, Tally, Verdict};
+
 /// Calls all nodes in parallel, until `tally` is decided or the timeout expires. Calls that are
 /// still running are then abandoned, so this function is suitable only for reads and for operations
 /// that must succeed on all nodes.
-pub async fn call_nodes<T, F>(
+pub(super) async fn call_nodes<T, F>(
     nodes: &[Arc<NodeClient>],
     operation: Operation,
     mut tally: Tally<T>,
@@ -31,6 +43,6 @@ where
 }
 
 /// Returns the `host:port` of each node.
-pub fn names(nodes: &[Arc<NodeClient>]) -> Vec<String> {
+pub(super) fn names(nodes: &[Arc<NodeClient>]) -> Vec<String> {
     nodes.iter().map(|node| node.name().to_owned()).collect()
 }

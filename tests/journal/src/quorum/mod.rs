@@ -5,6 +5,7 @@
 //! [`QuorumAdmin`] formats the journal, and [`QuorumReader`] reads as a standby NameNode does.
 
 mod admin;
+mod calls;
 pub mod engine;
 #[cfg(test)]
 mod model_tests;

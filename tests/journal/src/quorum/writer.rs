@@ -7,13 +7,14 @@ use std::time::Duration;
 use bytes::Bytes;
 use hadoop_ipc::client::Target;
 use hadoop_process::task;
-use journalnode_client::quorum::{NodeClient, names};
+use journalnode_client::quorum::NodeClient;
 use journalnode_log::types::{Epoch, JournalId, TxId};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep_until, timeout};
 use tracing::{info, warn};
 
+use super::calls::names;
 use super::engine::{
     Answer, Command, Deadline, Event, NodeFailure, NodeIndex, NodeStatus, Operation, Order,
     Outgoing, Phase, QuorumError, RoundId, Writer, WriterStatus,

@@ -2,8 +2,6 @@ use bytes::Bytes;
 use journalnode_log::engine::{PreparedRecovery, RequestInfo};
 use journalnode_log::types::{Epoch, SegmentState, TxId};
 
-use super::tally::NodeIndex;
-
 /// A write-path request to one node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Call {

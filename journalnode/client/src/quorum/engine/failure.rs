@@ -1,3 +1,5 @@
+use thiserror::Error;
+
 /// The exception that JournalNodes throw if a protocol invariant is violated. Hadoop's client
 /// aborts on this exception, regardless of the other nodes' responses
 /// (`QuorumCall.checkAssertionErrors`).

@@ -1,5 +1,5 @@
 use hadoop_conf::majority;
-use thiserror::Error;
+use journalnode_client::quorum::engine::{NodeFailure, NodeIndex};
 
 /// The responses of the nodes to one request, which may arrive in any order.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

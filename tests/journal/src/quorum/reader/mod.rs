@@ -12,7 +12,7 @@ use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use hadoop_ipc::client::Target;
 use journalnode_client::fetch::segment_url::segment_url;
-use journalnode_client::quorum::{NodeClient, NodeManifest, call_nodes, names};
+use journalnode_client::quorum::{NodeClient, NodeManifest};
 use journalnode_log::editlog::{Op, OpDecoder, agreed_prefix};
 use journalnode_log::engine::ManifestEntry;
 use journalnode_log::types::{JournalId, StorageInfo, TxId};
@@ -20,6 +20,7 @@ use segment_stream::{SegmentStream, Wanted};
 use tokio::time::{Instant, timeout_at};
 use tracing::debug;
 
+use super::calls::{call_nodes, names};
 use super::engine::{NodeFailure, NodeIndex, Operation, QuorumError, QuorumLost, Tally, Verdict};
 use super::{NamespaceInfo, QuorumOptions};
 
