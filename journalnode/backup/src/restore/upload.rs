@@ -15,6 +15,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail, ensure};
 use futures_util::future::join_all;
 use hadoop_ipc::client::Target;
+use itertools::Itertools;
 use journalnode_client::quorum::engine::{Answer, Batch, Call, NodeFailure, NodeIndex, Outgoing};
 use journalnode_client::quorum::{NamespaceInfo, NodeClient, QuorumOptions, Timeouts};
 use journalnode_log::editlog::{HEADER_BYTES, Header, OpDecoder, read_header};
@@ -78,7 +79,8 @@ impl Upload<'_> {
     pub(super) async fn format(&self) -> Result<()> {
         let nodes = self.nodes(&self.namespace);
         let limit = self.options.timeouts.administration;
-        call_all(&nodes, limit, async |_, node| node.format(true).await).await.map(drop)
+        require_all(call_each(&nodes, limit, async |_, node| node.format(true).await).await)
+            .map(drop)
     }
 
     /// Writes the segments to the freshly formatted journal, and calls `on_uploaded` after each.
@@ -146,18 +148,25 @@ impl EpochWriter<'_> {
         // epoch would hide that NameNode's edits from the check before the next attempt.
         let ordinary = Epoch(highest.0.saturating_add(1));
         let epoch = own.filter(|_| highest == self.info.epoch).unwrap_or(ordinary);
-        let replies = self.send(Call::NewEpoch(epoch), self.timeouts.new_epoch).await;
-        let replies = replies.with_context(|| format!("cannot start epoch {epoch}"))?;
+        let replies = self.send_to_each(Call::NewEpoch(epoch), self.timeouts.new_epoch).await;
+        let is_foreign = |reply: &Answer| *reply != Answer::NewEpoch(newest_segment);
+        let foreign = replies.iter().position(|reply| reply.as_ref().is_ok_and(is_foreign));
+        if foreign.is_some() && own == Some(epoch) {
+            // The NameNode has become active since its nodes reported their epochs.
+            self.send_to_each(Call::NewEpoch(Epoch(epoch.0 + 1)), self.timeouts.new_epoch).await;
+        }
+        if foreign.is_none() {
+            require_all(replies).with_context(|| format!("cannot start epoch {epoch}"))?;
+        }
         ensure!(
             own.is_none_or(|own| own == epoch),
             "a NameNode has become active during the restore"
         );
-        for (node, reply) in self.nodes.iter().zip(replies) {
-            ensure!(
-                reply == Answer::NewEpoch(newest_segment),
+        if let Some(index) = foreign {
+            bail!(
                 "another process has changed the segments on JournalNode {} during the restore, \
                  possibly a NameNode that has become active",
-                node.name()
+                self.nodes[index].name()
             );
         }
         self.info.epoch = epoch;
@@ -191,34 +200,41 @@ impl EpochWriter<'_> {
     }
 
     async fn send(&mut self, call: Call, majority_timeout: Duration) -> Result<Vec<Answer>> {
+        require_all(self.send_to_each(call, majority_timeout).await)
+    }
+
+    async fn send_to_each(&mut self, call: Call, majority_timeout: Duration) -> Replies<Answer> {
         let info = Some(self.info);
         self.info.ipc_serial += 1;
         let limit = majority_timeout.saturating_add(SLOWEST_NODE_TIMEOUT);
-        call_all(&self.nodes, limit, async |node, client| {
+        call_each(&self.nodes, limit, async |node, client| {
             client.write_path(Outgoing { node, call: call.clone(), info }).await
         })
         .await
     }
 }
 
-/// Calls all nodes in parallel, and returns their replies in order. Waits for the other nodes even
-/// after a failure, so that the error names every node that has failed.
-async fn call_all<T>(
+/// The reply of each node, or a description of its failure.
+type Replies<T> = Vec<Result<T, String>>;
+
+/// Calls all nodes in parallel, and waits for each of them even if another has failed.
+async fn call_each<T>(
     nodes: &[Arc<NodeClient>],
     limit: Duration,
     call: impl AsyncFn(NodeIndex, &NodeClient) -> Result<T, NodeFailure>,
-) -> Result<Vec<T>> {
+) -> Replies<T> {
     let calls =
         nodes.iter().enumerate().map(|(at, node)| timeout(limit, call(NodeIndex(at), node)));
-    let (mut replies, mut failures) = (Vec::new(), Vec::new());
-    for (node, result) in nodes.iter().zip(join_all(calls).await) {
-        let name = node.name();
-        match result {
-            Ok(Ok(reply)) => replies.push(reply),
-            Ok(Err(failure)) => failures.push(format!("JournalNode {name}: {failure}")),
-            Err(_) => failures.push(format!("JournalNode {name}: no response within {limit:?}")),
-        }
-    }
+    let replies = nodes.iter().zip(join_all(calls).await).map(|(node, result)| match result {
+        Ok(reply) => reply.map_err(|failure| format!("JournalNode {}: {failure}", node.name())),
+        Err(_) => Err(format!("JournalNode {}: no response within {limit:?}", node.name())),
+    });
+    replies.collect()
+}
+
+/// Fails with the name of every node that has failed.
+fn require_all<T>(replies: Replies<T>) -> Result<Vec<T>> {
+    let (replies, failures): (Vec<_>, Vec<_>) = replies.into_iter().partition_result();
     ensure!(failures.is_empty(), "{}", failures.join("; "));
     Ok(replies)
 }

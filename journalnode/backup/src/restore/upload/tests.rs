@@ -141,7 +141,8 @@ async fn a_segment_that_appears_after_the_format_stops_the_upload() {
     let third = RecordingNode { newest_segment: Some(1), ..RecordingNode::default() };
     let (error, calls) = upload_to(third, &upgraded_directory()).await;
     assert!(error.starts_with("another process has changed the segments on"), "{error}");
-    assert_eq!(calls, [["epoch 1000000"]; 3]);
+    // The next attempt must not take the journal for the work of this restore.
+    assert_eq!(calls, [["epoch 1000000", "epoch 1000001"]; 3]);
 }
 
 #[tokio::test]
