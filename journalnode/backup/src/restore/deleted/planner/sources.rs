@@ -123,19 +123,20 @@ impl<'a, F: Files> Surveyor<'a, F> {
 
     /// Groups the removals into rows, each with the amount that its own command finds.
     ///
-    /// A rename loses nothing, but its measurement visits the whole renamed tree. Therefore only the
-    /// last rename of each inode has a row, unless `is_exhaustive` is set and no data was lost.
+    /// A rename loses nothing, but its measurement visits the whole renamed tree. Therefore a row is
+    /// omitted if all of its inodes were renamed again, unless `is_exhaustive` is set and no data was
+    /// lost.
     pub(super) async fn rows(
         &mut self,
         removals: &[Removal],
         is_exhaustive: bool,
     ) -> Result<Vec<Loss>> {
-        let measured = self.without_earlier_renames(removals);
-        let mut rows = group(self.measure(&measured).await?, removals, &self.history);
-        if is_exhaustive && measured.len() < removals.len() && !rows.iter().any(Loss::has_lost_data)
-        {
-            rows =
-                group(self.measure(&removals.iter().collect_vec()).await?, removals, &self.history);
+        let repeated = self.repeated_renames(removals);
+        let mut rows = group(self.measure(removals, &repeated).await?, removals, &self.history);
+        if is_exhaustive && !repeated.is_empty() && !rows.iter().any(Loss::has_lost_data) {
+            rows = group(self.measure(removals, &HashSet::new()).await?, removals, &self.history);
+        } else {
+            rows.retain(|row| row.operations.iter().any(|one| !repeated.contains(&one.txid)));
         }
         for row in &mut rows {
             let selected = row.txids.iter().flat_map(|range| {
@@ -150,16 +151,14 @@ impl<'a, F: Files> Surveyor<'a, F> {
         Ok(rows)
     }
 
-    /// Omits each rename of an inode that was renamed again later.
-    fn without_earlier_renames<'r>(&self, removals: &'r [Removal]) -> Vec<&'r Removal> {
+    /// Returns each rename of an inode that was renamed again later.
+    fn repeated_renames(&self, removals: &[Removal]) -> HashSet<TxId> {
         let mut renamed = HashSet::new();
-        let is_kept = |one: &&Removal| {
-            one.kind != RemovalKind::Renamed
-                || self.history.known(&one.path, one.moment).is_none_or(|id| renamed.insert(id))
+        let is_repeated = |one: &&Removal| {
+            one.kind == RemovalKind::Renamed
+                && self.history.known(&one.path, one.moment).is_some_and(|id| !renamed.insert(id))
         };
-        let mut kept = removals.iter().rev().filter(is_kept).collect_vec();
-        kept.reverse();
-        kept
+        removals.iter().rev().filter(is_repeated).map(|one| one.txid).collect()
     }
 
     /// Recognizes the deletion with which `hdfs dfs -put -f` overwrites a file.
@@ -172,23 +171,31 @@ impl<'a, F: Files> Surveyor<'a, F> {
         }
     }
 
-    /// Returns the loss of each operation by itself.
-    async fn measure(&mut self, removals: &[&Removal]) -> Result<Vec<Loss>> {
+    /// Returns the loss of each operation by itself. A `skipped` operation gets no amount, but still
+    /// separates the rows.
+    async fn measure(
+        &mut self,
+        removals: &[Removal],
+        skipped: &HashSet<TxId>,
+    ) -> Result<Vec<Loss>> {
         let mut losses = Vec::new();
-        for &removal in removals {
+        for removal in removals {
             let Removal { path, txid, .. } = removal;
             // Table formats rewrite their pointers all the time.
             if is_pointer(path) && !self.pattern.is_exactly(path) && self.is_rewritten(removal) {
                 continue;
             }
             self.visited = HashSet::new();
-            self.add_removal(removal, false).await?;
+            let is_skipped = skipped.contains(txid);
+            if !is_skipped {
+                self.add_removal(removal, false).await?;
+            }
             let mut inventory = take(&mut self.inventory);
             // Only the presence of data matters here, and an open file can seem empty.
             self.mark_open_files(&mut inventory, |source| source.status.length == 0).await?;
             let amount = inventory.verdict();
             let since = inventory.removed().filter_map(|(_, item)| item.complete_since).max();
-            if amount.has_data() || since.is_some() {
+            if is_skipped || amount.has_data() || since.is_some() {
                 let mut complete_since = since.unwrap_or(BEGINNING);
                 for path in lineage(&removal.path) {
                     let Some(id) = self.history.find(path, removal.moment) else { break };

@@ -7,7 +7,7 @@ use rand_chacha::ChaCha8Rng;
 
 use super::super::{Listings, Planner, select};
 use super::namespace::Namespace;
-use super::parse;
+use super::{losses, parse};
 use crate::archive::is_within;
 
 /// The commands before and after the start of the archive, for a number of files or moves.
@@ -106,4 +106,13 @@ async fn four_times_the_moves_take_about_four_times_the_work() {
         let many = count_work(workload, 100, has_snapshot).await;
         assert!(many <= 7 * few, "{name}, {has_snapshot}: {few} and {many} lookups");
     }
+}
+
+#[tokio::test]
+async fn a_second_rename_does_not_join_the_row_of_the_first() {
+    let mut hdfs = Namespace::new(true);
+    hdfs.run("create /w/a/f; create /w/b/f; archive; mv /w/a /w/a1; mv /w/b /w/b1; mv /w/a1 /w/a2");
+    let rows = losses(&hdfs, "/w/*").await;
+    let paths = rows.iter().map(|row| row.operations.iter().map(|it| &it.path).join(" "));
+    assert_eq!(paths.collect_vec(), ["/w/a /w/b", "/w/a1"]);
 }
