@@ -263,6 +263,8 @@ mod tests {
             ("/*", "/", Relation::Above),
             ("/a/*", "/a/.", Relation::Above),
             ("/*/b", "/a//./b", Relation::Inside),
+            ("/[:digit:]", "/d", Relation::Inside),
+            ("/[:digit:]", "/7", Relation::Outside),
         ] {
             let mut set = GlobSet::new(&parse(pattern).unwrap()).unwrap();
             assert_eq!(set.relation(Text(path.as_bytes())), expected, "{pattern} {path}");

@@ -251,7 +251,8 @@ fn translate_set(chars: &mut Peekable<Chars<'_>>) -> Option<String> {
 }
 
 fn escaped(c: char) -> String {
-    regex::escape(c.encode_utf8(&mut [0; 4]))
+    // In a nested set, `[:digit:]` would be a POSIX class, which Hadoop does not have.
+    if c == ':' { r"\x3A".to_owned() } else { regex::escape(c.encode_utf8(&mut [0; 4])) }
 }
 
 /// Reads one character of a set.
