@@ -102,6 +102,14 @@ impl HostVerdict {
         (!roles.is_empty()).then_some(Self { ok_to_stop, roles, journals, not_checked })
     }
 
+    /// Whether only edits can be missing. The journals of a federation roll at different times, so
+    /// each must keep its evidence while it waits for the others.
+    pub(super) fn awaits_only_edits(&self) -> bool {
+        let (journals, others) = self.roles.split_at(self.journals.len());
+        journals.iter().all(|role| role.is_settled() || role.unknown || role.needs_write)
+            && others.iter().all(|role| role.is_settled() || role.needs_write)
+    }
+
     pub(super) fn to_text(&self, host: &str) -> String {
         let answer = if self.ok_to_stop { "can be stopped" } else { "must NOT be stopped" };
         let mut text = line(format_args!("{host} {answer}."));
@@ -119,5 +127,35 @@ impl HostVerdict {
         }
         text.extend(self.not_checked.iter().map(|it| line(format_args!("  Not checked: {it}."))));
         text
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_idle_journal_keeps_the_evidence_of_another_but_a_blocked_role_does_not() {
+        let journal = |ok_to_stop, unknown| JournalVerdict {
+            nameservice: None,
+            journal: "j".to_owned(),
+            node: "n1:8485".to_owned(),
+            ok_to_stop,
+            unknown,
+            needs_write: false,
+            remaining: 2,
+            needed: 2,
+            size: 3,
+            problems: Vec::new(),
+            not_checked: None,
+        };
+        let awaits = |second, others| {
+            let verdict = HostVerdict::new(vec![journal(true, false), second], others, Vec::new());
+            verdict.unwrap().awaits_only_edits()
+        };
+        assert!(awaits(journal(false, true), Vec::new()));
+        assert!(!awaits(journal(false, false), Vec::new()));
+        let unknown = RoleVerdict { unknown: true, ..RoleVerdict::default() };
+        assert!(!awaits(journal(false, true), vec![unknown]));
     }
 }
