@@ -333,7 +333,6 @@ fn nameservice(NameserviceSnapshot { info, election, members }: &NameserviceSnap
         "nameservice": info.name,
         "verdict": info.verdict,
         "problems": problems(info),
-        "takeover": info.prediction.as_ref().and_then(|it| it.takeover.is_certain()),
         "silent_hosts": info.silent_hosts,
         "unchecked": info.unchecked,
         "to_be_fenced": info.to_be_fenced,

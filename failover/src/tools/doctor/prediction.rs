@@ -96,7 +96,11 @@ fn after_crash(info: &NameserviceInfo, active: &NameNodeInfo, takeover: &Takeove
         Takeover::Expected(unchecked) if !unchecked.is_empty() => {
             let clause = Precondition::clause(unchecked);
             let reasons = unchecked.iter().map(|it| it.why_unchecked()).join(" ");
-            Finding::unknown(AREA, subject, format!("a standby would take over{clause}. {reasons}"))
+            let outcome = match info.has_manual_failover() {
+                true => "failover is manual; a standby is ready",
+                false => "a standby would take over",
+            };
+            Finding::unknown(AREA, subject, format!("{outcome}{clause}. {reasons}"))
         }
         Takeover::Expected(_) if info.has_manual_failover() => Finding::good(
             AREA,

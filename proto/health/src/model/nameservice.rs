@@ -330,7 +330,9 @@ impl fmt::Display for ClusterInfo {
             }
             let unchecked = nameservice.prediction.as_ref().map(|it| it.takeover.unchecked());
             if let Some(unchecked @ [_, ..]) = unchecked {
-                writeln!(f, "  A standby would take over{}.", Precondition::clause(unchecked))?;
+                let is_manual = nameservice.has_manual_failover();
+                let outcome = if is_manual { "is ready" } else { "would take over" };
+                writeln!(f, "  A standby {outcome}{}.", Precondition::clause(unchecked))?;
             }
         }
         self.foreign.iter().try_for_each(|foreign| writeln!(f, "{foreign}"))

@@ -21,7 +21,7 @@ pub enum Takeover {
     Expected(Vec<Precondition>),
     /// A server that could show an obstacle has not responded.
     Unknown,
-    /// No standby would take over until a pause ends, or until a standby is ready.
+    /// A takeover would wait for the end of a pause, or would promote a standby that is not ready.
     Postponed,
     /// No standby would take over, because too few JournalNodes work.
     NoJournalQuorum,
@@ -30,15 +30,6 @@ pub enum Takeover {
 }
 
 impl Takeover {
-    /// Whether a standby would take over; `None` if that depends on something unknown.
-    pub fn is_certain(&self) -> Option<bool> {
-        match self {
-            Self::Expected(unchecked) => unchecked.is_empty().then_some(true),
-            Self::Unknown => None,
-            Self::Postponed | Self::NoJournalQuorum | Self::Blocked => Some(false),
-        }
-    }
-
     /// Returns the preconditions of an expected takeover that were not checked.
     pub fn unchecked(&self) -> &[Precondition] {
         match self {

@@ -118,7 +118,6 @@ fn doctor_and_status_agree_on_a_takeover() {
         };
         let answer = answer_of_status(&cluster);
         assert_eq!(answer_of_doctor(None), answer, "seed {seed}: {cluster}");
-        assert_eq!(prediction.takeover.is_certain(), answer, "seed {seed}: {cluster}");
         // The dry run through the lease settles only the question that `status` names.
         let is_settled = prediction.takeover.unchecked() == [Precondition::Fencing];
         let with_lease = if is_settled { Some(true) } else { answer };

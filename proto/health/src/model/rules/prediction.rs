@@ -2,6 +2,7 @@
 
 use hadoop_peers::ha_service::NameNodeState;
 use hadoop_peers::state::JournalQuorum;
+use itertools::Itertools;
 
 use super::names::host;
 use super::{Situation, takeover};
@@ -16,13 +17,19 @@ pub(super) fn predict(situation: &Situation<'_>, margin: &Margin) -> Option<Pred
     let takeover = match margin.spare {
         None => Takeover::Unknown,
         Some(1..) => Takeover::Expected(takeover::best_successors(situation, active).1),
-        Some(_) if situation.ns.journal_quorum(false) == JournalQuorum::Lost => {
-            Takeover::NoJournalQuorum
-        }
+        Some(_) if lacks_journal_quorum(situation, active) => Takeover::NoJournalQuorum,
         Some(_) if is_postponed(situation) => Takeover::Postponed,
         Some(_) => Takeover::Blocked,
     };
     Some(Prediction { takeover, lost_with_host: lost_with_host(situation, active) })
+}
+
+/// Whether the poller, or the controller of every standby, finds too few JournalNodes.
+fn lacks_journal_quorum(situation: &Situation<'_>, active: &NameNodeInfo) -> bool {
+    let candidates = takeover::candidates(situation, active);
+    let mut found = candidates.map(|it| takeover::finds_journal_quorum(situation, it, &|_| true));
+    situation.ns.journal_quorum(false) == JournalQuorum::Lost
+        || found.all_equal_value().is_ok_and(|found| found == Some(false))
 }
 
 /// Whether automatic failover is paused, or waits for a standby that is not ready yet.
