@@ -89,7 +89,6 @@ mod tests {
                 ("2 × `dfs.ha.log-roll.period`", "200s"),
                 ("the edits directory + `-index`", "/data/jn-index"),
             ],
-            never_empty: &[],
         };
         check.run();
         let valid = |manual, setting| Zero { manual, setting };

@@ -72,7 +72,6 @@ fn the_manual_has_the_defaults_of_the_keys_that_hadoop_lacks() {
             ("the default of `ssh`", ""),
             ("part of the command, unless the text could be two commands", ""),
         ],
-        never_empty: &[],
     };
     check.run();
     let valid = |manual, setting| Zero { manual, setting };

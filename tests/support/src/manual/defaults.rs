@@ -34,9 +34,6 @@ pub struct DefaultsCheck<'a> {
     pub contexts: &'a [Pairs<'a>],
     /// The value for each default that the page gives in words. `none` is the empty value.
     pub values_of_phrases: Pairs<'a>,
-    /// The keys whose default is `none`, but that reject the empty value. The check only verifies
-    /// that setting such a key changes the result.
-    pub never_empty: &'a [&'a str],
 }
 
 impl DefaultsCheck<'_> {
@@ -87,13 +84,12 @@ impl DefaultsCheck<'_> {
     fn problem(&self, key: &str, documented: &str) -> Option<String> {
         let mut phrases = self.values_of_phrases.iter().chain(&[("none", "")]);
         let default = phrases.find(|(phrase, _)| *phrase == documented).map_or(documented, |p| p.1);
-        let is_comparable = !(default.is_empty() && self.never_empty.contains(&key));
         let mut has_effect = false;
         for context in self.contexts.iter().filter(|pairs| pairs.iter().all(|pair| pair.0 != key)) {
             let with = |value: &str| (self.describe)(&[context, &[(key, value)][..]].concat());
             let unset = (self.describe)(context);
             assert!(unset.is_ok(), "{context:?}: {unset:?}");
-            if is_comparable && with(default) != unset {
+            if with(default) != unset {
                 return Some(format!("the default is not {documented}"));
             }
             // A key without a default may name a file that has to exist, so an error is an effect.

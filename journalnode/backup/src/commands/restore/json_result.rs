@@ -1,15 +1,14 @@
 //! The result of `journalnode restore --json`. The actions record their values as they go, so the
 //! result also shows how far a failed action has come.
 
-use std::sync::{Mutex, PoisonError};
-
+use parking_lot::Mutex;
 use serde_json::{Map, Value};
 
 /// `None` without `--json`.
 static RESULT: Mutex<Option<Map<String, Value>>> = Mutex::new(None);
 
 fn with_result<T>(action: impl FnOnce(&mut Option<Map<String, Value>>) -> T) -> T {
-    action(&mut RESULT.lock().unwrap_or_else(PoisonError::into_inner))
+    action(&mut RESULT.lock())
 }
 
 /// Reserves standard output for the result.
