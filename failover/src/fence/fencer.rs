@@ -9,20 +9,11 @@ use tracing::{info, warn};
 use super::methods::{Method, Methods, SshLogin};
 use super::shell::ShellMethod;
 use super::ssh::{ControlDir, Login, SshMethod};
-use super::{CheckDepth, CheckResult, FenceReport, FenceTarget, MethodAttempt, Outcome};
+use super::{
+    CheckDepth, CheckResult, FenceReport, FenceTarget, MethodAttempt, MethodKind, Outcome,
+};
 use crate::settings::{FenceConfigError, FenceOptions, NameNodeSettings};
 use crate::simulation;
-
-/// The properties of a fencing method that decide when it may run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum MethodKind {
-    /// `sshfence`, or a method that always fails. Both can be cancelled.
-    Ssh,
-    /// An operator's script, whose effects are unknown.
-    Script,
-    /// A literal `true`.
-    True,
-}
 
 impl MethodKind {
     /// Returns the kind of a line of `dfs.ha.fencing.methods`, if the line has a usable method.
@@ -37,11 +28,6 @@ impl MethodKind {
             Method::Ssh { .. } | Method::Unusable { .. } => Self::Ssh,
         }
     }
-}
-
-/// Whether a line of `dfs.ha.fencing.methods` is a literal `true`.
-pub(crate) fn always_succeeds(line: &str) -> bool {
-    MethodKind::of_line(line) == Some(MethodKind::True)
 }
 
 /// The methods of `dfs.ha.fencing.methods`, ready to run. Corresponds to Hadoop's `NodeFencer`.
@@ -196,14 +182,16 @@ impl Fencer {
         let mut rows = Vec::new();
         for (index, method) in self.methods.iter().enumerate() {
             let text = self.label(index);
-            rows.extend(match method {
+            let results = match method {
                 Method::Shell { command } => self.shell(command).check(&text, target).await,
                 Method::Ssh { login, .. } => self.ssh(login).check(&text, target, depth).await,
                 Method::Unusable { problem, .. } => {
                     let remedy = "correct dfs.ha.fencing.methods, and reload the controllers";
                     vec![CheckResult::bad(&text, "method", problem.to_string(), remedy)]
                 }
-            });
+            };
+            let kind = Some(MethodKind::of(method));
+            rows.extend(results.into_iter().map(|row| CheckResult { kind, ..row }));
         }
         rows
     }
@@ -415,7 +403,7 @@ mod tests {
             Fencer::parse("shell(true 'a)\nshell(true b)", FenceOptions::default()).unwrap();
         let rows = fencer.check(&target(), CheckDepth::Login).await;
         assert_eq!([&rows[0].method, &rows[1].method], ["shell(true …) #1", "shell(true …) #2"]);
-        assert!(!always_succeeds(&rows[1].method));
+        assert_eq!(rows[1].kind, Some(MethodKind::Script));
     }
 
     #[test]

@@ -65,8 +65,8 @@ mod shell_check;
 mod ssh;
 
 pub use fencer::{Fencer, PreparedLogin};
-pub(crate) use fencer::{MethodKind, always_succeeds};
 pub use report::{
-    CheckDepth, CheckResult, CheckState, FenceReport, FenceTarget, MethodAttempt, Outcome,
+    CheckDepth, CheckResult, CheckState, FenceReport, FenceTarget, MethodAttempt, MethodKind,
+    Outcome,
 };
 pub(crate) use ssh::{OPTIONAL_TOOL, SKIPPED_COMMANDS, is_plain_host};

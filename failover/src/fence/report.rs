@@ -119,11 +119,24 @@ pub enum CheckDepth {
     Commands,
 }
 
+/// The properties of a fencing method that decide when it may run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MethodKind {
+    /// `sshfence`, or a method that always fails. Both can be cancelled.
+    Ssh,
+    /// An operator's script, whose effects are unknown.
+    Script,
+    /// A literal `true`.
+    True,
+}
+
 /// The result of one check in a fencing method's dry run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CheckResult {
     /// The method, without the arguments of its command.
     pub method: String,
+    /// The kind of the method; `None` if the result concerns all methods.
+    pub kind: Option<MethodKind>,
     /// The item that was checked, such as a key, the login or a tool.
     pub subject: String,
     /// Whether the item passed the check.
@@ -139,7 +152,7 @@ impl CheckResult {
         let (method, subject) = (method.to_owned(), subject.to_owned());
         let found: String = found.into();
         let found = without_error_codes(&found);
-        Self { method, subject, state: CheckState::Good, found, remedy: None }
+        Self { method, kind: None, subject, state: CheckState::Good, found, remedy: None }
     }
 
     pub(super) fn doubtful(

@@ -129,7 +129,7 @@ fn render(checks: &[TargetCheck], style: OutputStyle) -> String {
             true if check.skipped_commands().is_some() => {
                 ("only the SSH login was tested", Tone::Warning)
             }
-            true if check.verified_method().is_some_and(|method| method.starts_with("shell")) => {
+            true if check.depends_on_script() => {
                 ("depends on a script that was not run", Tone::Warning)
             }
             true => ("can be fenced", Tone::Good),
@@ -201,6 +201,7 @@ mod tests {
     fn remedies_are_printed_below_the_table() {
         let row = CheckResult {
             method: "sshfence".to_owned(),
+            kind: Some(crate::fence::MethodKind::Ssh),
             subject: "login".to_owned(),
             state: CheckState::Bad,
             found: "Permission denied".to_owned(),

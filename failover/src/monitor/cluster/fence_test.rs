@@ -2,8 +2,8 @@ use futures_util::future::join_all;
 use hadoop_conf::Configuration;
 
 use crate::fence::{
-    CheckDepth, CheckResult, CheckState, FenceTarget, Fencer, OPTIONAL_TOOL, SKIPPED_COMMANDS,
-    always_succeeds,
+    CheckDepth, CheckResult, CheckState, FenceTarget, Fencer, MethodKind, OPTIONAL_TOOL,
+    SKIPPED_COMMANDS,
 };
 use crate::settings::{NameNodeSettings, NameserviceSettings};
 use crate::types::NameNodeId;
@@ -32,6 +32,13 @@ impl TargetCheck {
     /// Returns the first method for which every check of the requested depth has passed.
     pub(crate) fn verified_method(&self) -> Option<&str> {
         self.first_method_without(is_unverified)
+    }
+
+    /// Whether the verified method is a shell command, which a check never runs.
+    pub(crate) fn depends_on_script(&self) -> bool {
+        let mut rows = self.rows.iter().flatten();
+        let row = self.verified_method().and_then(|method| rows.find(|row| row.method == method));
+        row.is_some_and(|row| matches!(row.kind, Some(MethodKind::Script | MethodKind::True)))
     }
 
     /// Returns the result which says that only the login of the verified method was tested.
@@ -69,7 +76,7 @@ impl TargetCheck {
         let is_broken = |method: &str| {
             rows.iter().any(|row| row.method == method && row.state == CheckState::Bad)
         };
-        rows.iter().position(|row| always_succeeds(&row.method) && !is_broken(&row.method))
+        rows.iter().position(|row| row.kind == Some(MethodKind::True) && !is_broken(&row.method))
     }
 
     fn first_method_without(&self, has_fault: fn(&CheckResult) -> bool) -> Option<&str> {
@@ -125,6 +132,7 @@ mod tests {
     fn row(method: &str, state: CheckState) -> CheckResult {
         CheckResult {
             method: method.to_owned(),
+            kind: MethodKind::of_line(method),
             subject: "login".to_owned(),
             state,
             found: String::new(),

@@ -212,6 +212,7 @@ mod tests {
     fn checked(rows: &[(&str, CheckState)]) -> TargetCheck {
         let row = |(method, state): &(&str, CheckState)| CheckResult {
             method: (*method).to_owned(),
+            kind: crate::fence::MethodKind::of_line(method),
             subject: "login".to_owned(),
             state: *state,
             found: "denied".to_owned(),

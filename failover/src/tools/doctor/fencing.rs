@@ -7,7 +7,7 @@ use hadoop_ipc::net::{is_local_address, resolve};
 use tokio::time::timeout;
 
 use super::{Finding, SEE_STATUS, Verdict};
-use crate::fence::{CheckDepth, CheckResult, CheckState, SKIPPED_COMMANDS};
+use crate::fence::{CheckDepth, CheckResult, CheckState, MethodKind, SKIPPED_COMMANDS};
 use crate::monitor::cluster::{TargetCheck, check_target, fencing_targets};
 use crate::settings::NameserviceSettings;
 use crate::types::NameNodeId;
@@ -26,6 +26,7 @@ pub(super) async fn dry_run(
 ) -> Vec<TargetCheck> {
     let unfinished = || CheckResult {
         method: "the fencing methods".to_owned(),
+        kind: None,
         subject: "test".to_owned(),
         state: CheckState::Doubtful,
         found: format!("no result within {} s", DRY_RUN_TIMEOUT.as_secs()),
@@ -125,7 +126,7 @@ fn check_fencing(check: &TargetCheck) -> Finding {
         Some(row) if row.state != CheckState::Good => {
             Finding::doubtful(AREA, &check.id, found(row), remedy(row))
         }
-        _ if rows.iter().any(|row| row.method.starts_with("sshfence")) => Finding::good(
+        _ if rows.iter().any(|row| row.kind == Some(MethodKind::Ssh)) => Finding::good(
             AREA,
             &check.id,
             "the SSH login works; no command was run, so the tools and the permission to kill are \

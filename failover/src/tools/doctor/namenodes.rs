@@ -1,4 +1,4 @@
-use hadoop_health::model::{Condition, Level, NameserviceInfo};
+use hadoop_health::model::{Condition, Level, NameserviceInfo, Step};
 use hadoop_peers::ha_service::NameNodeState;
 use hadoop_peers::state::{AccessResult, PartFailure};
 
@@ -33,7 +33,7 @@ pub(super) fn check_verdict(info: &NameserviceInfo, local: Option<&NameNodeId>) 
 /// this tool.
 pub(super) fn with_steps(finding: Finding, info: &NameserviceInfo) -> Finding {
     let steps = &info.verdict.steps;
-    if steps.iter().all(|step| step.command.as_deref() == Some("zkfc-rs doctor")) {
+    if steps.iter().all(|step| *step == Step::fallback()) {
         let remedy = "read the logs of the controllers to see why the election does not complete";
         return Finding { remedy: Some(remedy.to_owned()), ..finding };
     }

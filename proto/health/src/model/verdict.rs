@@ -107,6 +107,17 @@ pub struct Step {
     pub host: Option<Text>,
 }
 
+impl Step {
+    /// Returns the step of a verdict for which no rule knows a remedy.
+    pub fn fallback() -> Self {
+        Self {
+            text: "For more details, run the diagnostic checks:".into(),
+            command: Some("zkfc-rs doctor".into()),
+            host: None,
+        }
+    }
+}
+
 impl Verdict {
     /// Whether an operator has to act. Missing information alone does not count.
     pub fn asks_for_action(&self) -> bool {

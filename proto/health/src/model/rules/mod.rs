@@ -220,11 +220,7 @@ impl Opinion {
         self.steps = self.steps.into_iter().unique().collect();
         silent_hosts::merge_steps(&situation, &mut self.steps);
         if self.level != Some(Level::Ok) && self.steps.is_empty() {
-            self.steps.push(step(
-                "For more details, run the diagnostic checks:",
-                "zkfc-rs doctor",
-                None,
-            ));
+            self.steps.push(Step::fallback());
         }
         Verdict {
             level: self.level,
