@@ -136,7 +136,7 @@ impl<'a, F: Files> Surveyor<'a, F> {
         if is_exhaustive && !repeated.is_empty() && !rows.iter().any(Loss::has_lost_data) {
             rows = group(self.measure(removals, &HashSet::new()).await?, removals, &self.history);
         } else {
-            rows.retain(|row| row.operations.iter().any(|one| !repeated.contains(&one.txid)));
+            rows.retain(|row| row.operations.iter().any(|one| !is_among(one, &repeated)));
         }
         for row in &mut rows {
             let selected = row.txids.iter().flat_map(|range| {
@@ -186,7 +186,7 @@ impl<'a, F: Files> Surveyor<'a, F> {
                 continue;
             }
             self.visited = HashSet::new();
-            let is_skipped = skipped.contains(txid);
+            let is_skipped = is_among(removal, skipped);
             if !is_skipped {
                 self.add_removal(removal, false).await?;
             }
@@ -577,4 +577,10 @@ impl<'a, F: Files> Surveyor<'a, F> {
         }
         Ok(None)
     }
+}
+
+/// Whether a removal is one of these renames. A rename shares its transaction with the removal of
+/// the file that it overwrites.
+fn is_among(removal: &Removal, renames: &HashSet<TxId>) -> bool {
+    removal.kind == RemovalKind::Renamed && renames.contains(&removal.txid)
 }

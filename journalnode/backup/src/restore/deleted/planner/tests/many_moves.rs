@@ -114,5 +114,14 @@ async fn a_second_rename_does_not_join_the_row_of_the_first() {
     hdfs.run("create /w/a/f; create /w/b/f; archive; mv /w/a /w/a1; mv /w/b /w/b1; mv /w/a1 /w/a2");
     let rows = losses(&hdfs, "/w/*").await;
     let paths = rows.iter().map(|row| row.operations.iter().map(|it| &it.path).join(" "));
-    assert_eq!(paths.collect_vec(), ["/w/a /w/b", "/w/a1"]);
+    assert_eq!(paths.collect_vec(), ["/w/a1"]);
+}
+
+#[tokio::test]
+async fn an_overwritten_file_is_lost_even_if_its_successor_is_renamed_again() {
+    let mut hdfs = Namespace::new(false);
+    hdfs.run("create /w/a; create /w/b; snapshot /w; archive; replace /w/a /w/b; mv /w/b /w/c");
+    let rows = losses(&hdfs, "/w").await;
+    let lost = rows.iter().filter(|row| row.has_lost_data()).flat_map(|row| &row.operations);
+    assert_eq!(lost.map(|it| it.path.as_str()).collect_vec(), ["/w/b"]);
 }
