@@ -117,7 +117,7 @@ fn after_crash(info: &NameserviceInfo, active: &NameNodeInfo, takeover: &Takeove
         Takeover::NoJournalQuorum => Finding::bad(
             AREA,
             subject,
-            "no standby would take over, because too few JournalNodes work",
+            "no standby would take over, because none can use a majority of the JournalNodes",
             SEE_STATUS,
         ),
         Takeover::Blocked => Finding::bad(AREA, subject, verdict, SEE_STATUS),

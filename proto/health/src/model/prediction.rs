@@ -23,7 +23,7 @@ pub enum Takeover {
     Unknown,
     /// A takeover would wait for the end of a pause, or would promote a standby that is not ready.
     Postponed,
-    /// No standby would take over, because too few JournalNodes work.
+    /// No standby would take over, because none can use a majority of the JournalNodes.
     NoJournalQuorum,
     /// No standby would take over, because of another fault.
     Blocked,
