@@ -34,6 +34,8 @@ pub fn inspect_options(conf: &Configuration) -> Result<InspectOptions, SettingsE
 
 #[cfg(test)]
 mod tests {
+    use hadoop_conf::{Environment, GenericOptions};
+
     use super::*;
 
     const EDITS: (&str, &str) = (keys::EDITS_DIR, "/data/jn/");
@@ -41,7 +43,9 @@ mod tests {
 
     #[track_caller]
     fn assert_sockets(pairs: &[(&str, &str)], expected: &[&str]) {
-        let sockets = inspect_options(&Configuration::of_pairs(pairs)).unwrap().sockets;
+        let mut conf = GenericOptions::parse([]).unwrap().load(Environment::empty()).unwrap();
+        pairs.iter().for_each(|(key, value)| conf.set(key, value, "test"));
+        let sockets = inspect_options(&conf).unwrap().sockets;
         assert_eq!(sockets, expected.iter().map(PathBuf::from).collect::<Vec<_>>());
     }
 

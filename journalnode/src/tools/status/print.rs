@@ -427,9 +427,9 @@ mod tests {
             status(vec![excluded, failed(PollErrorKind::Refused, "cannot connect: refused")]);
         let expected = "\
 j, journal j: 0 of 2 in sync, 2 needed: NO QUORUM; committed 40
-  NODE        STATE        EPOCH  WRITER  SEGMENT  LAST TXID  COMMITTED  LAG  SYNC P99  WROTE  FREE   INDEX              VERSION
+  NODE        STATE        EPOCH  WRITER  SEGMENT  LAST TXID  COMMITTED  LAG  SYNC P99  WROTE  FREE     INDEX              VERSION
   n1:8485     excluded     2      2       8        40         40         0    1.25ms    -      5.0 GiB  rebuilding 3 of 9  3.4.3, r1
-  node2:8485  unreachable  -      -       -        -          -          -    -         -      -      -                  -
+  node2:8485  unreachable  -      -       -        -          -          -    -         -      -        -                  -
   n1:8485: the disk has been stalled for 3s
   n1:8485: the index is 33% built, 2 min 5 s left
   n1:8485: the writer has excluded this node; without a quorum, do not roll the edit log or leave safe mode

@@ -161,14 +161,15 @@ mod tests {
 
     #[test]
     fn only_a_negative_reply_confirms_that_a_name_is_absent() {
-        let reply =
-            |flags, code, answers| parse_reply(&[7, 7, flags, code, 0, 1, 0, answers], 0x0707);
+        let reply = |flags, code, answers| {
+            parse_reply(&[7, 7, flags, code, 0, 1, 0, answers, 0, 0, 0, 0], 0x0707)
+        };
         assert_eq!(reply(0x81, 0x83, 0), Some(Reply::Absent));
         assert_eq!(reply(0x81, 0x80, 0), Some(Reply::Absent));
         assert_eq!(reply(0x81, 0x80, 1), Some(Reply::Exists));
         assert_eq!(reply(0x83, 0x80, 0), Some(Reply::Exists));
         assert_eq!(reply(0x81, 0x82, 0), None);
-        assert_eq!(parse_reply(&[7, 8, 0x81, 0x83, 0, 1, 0, 0], 0x0707), None);
+        assert_eq!(parse_reply(&[7, 8, 0x81, 0x83, 0, 1, 0, 0, 0, 0, 0, 0], 0x0707), None);
         assert_eq!(parse_reply(&[7, 7, 0x81], 0x0707), None);
     }
 

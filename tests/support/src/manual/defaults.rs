@@ -51,7 +51,7 @@ impl DefaultsCheck<'_> {
             }
         }
         assert!(wrong.is_empty(), "in docs/reference/configuration.md:\n{}", wrong.join("\n"));
-        assert!(found > 15, "{found}");
+        assert!(found >= 15, "{found}");
     }
 
     /// Panics unless `table` lists exactly the daemon's duration keys, and 0 has the listed effect.

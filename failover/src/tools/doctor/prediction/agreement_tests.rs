@@ -97,7 +97,11 @@ fn random_cluster(seed: u64, healthy: &ClusterInfo) -> ClusterInfo {
 fn answer_of_status(cluster: &ClusterInfo) -> Option<bool> {
     let margin = &cluster.nameservices[0].verdict.margins.namenodes;
     let is_conditional = margin.detail.contains("can take over if");
-    assert_eq!(cluster.to_string().contains("would take over if"), is_conditional, "{cluster}");
+    let phrase = match cluster.nameservices[0].has_manual_failover() {
+        true => "A standby is ready if",
+        false => "would take over if",
+    };
+    assert_eq!(cluster.to_string().contains(phrase), is_conditional, "{cluster}");
     margin.spare.map(|spare| spare > 0).filter(|_| !is_conditional)
 }
 
