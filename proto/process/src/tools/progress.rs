@@ -1,12 +1,9 @@
 //! The progress line of a long operation.
 
 use std::cell::Cell;
-use std::io::stderr;
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-
-use crate::tools::terminal::can_erase;
 
 /// The rate and the remaining time are not shown until this much time has passed.
 const ESTIMATE_DELAY: Duration = Duration::from_secs(1);
@@ -39,10 +36,8 @@ pub struct Progress {
 impl Progress {
     /// Creates a progress line that is shown only if standard error is a terminal.
     pub fn on_terminal() -> Self {
-        let bar = || {
-            ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr()).with_style(style(""))
-        };
-        Self { bar: can_erase(&stderr()).then(bar), ..Self::hidden() }
+        let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr());
+        Self { bar: (!bar.is_hidden()).then(|| bar.with_style(style(""))), ..Self::hidden() }
     }
 
     /// Creates a progress line that is never shown.
