@@ -109,7 +109,7 @@ impl FollowedNode {
     }
 
     pub fn history(&self) -> Vec<String> {
-        let events = self.index().history(&id(), 1000).unwrap_or_default();
+        let events = self.index().history(&id(), usize::MAX).unwrap_or_default();
         events.into_iter().map(|event| event.what.to_string()).collect()
     }
 

@@ -70,7 +70,7 @@ fn a_good_node_is_clean() {
     quorum.segment(&ALL, 4, 6);
     let ran = scrub(&quorum, &[]);
     assert_eq!((ran.status, ran.err.as_str()), (0, ""));
-    let expected = "2 segments, 0 MiB read: 0 damaged, 0 of them healed; 0 could not be read\n";
+    let expected = "2 segments, 172 B read: 0 damaged, 0 of them healed; 0 could not be read\n";
     assert_eq!(ran.out, expected);
     let end = &scrub(&quorum, &["--json", "--journal", "j"]).json_lines()[0];
     assert_eq!((&end["end"], &end["segments"]), (&true.into(), &2.into()));

@@ -37,7 +37,7 @@ fn on_terminal(mut command: Command, columns: u16, out: Option<File>) -> String 
 
 fn command<'a>(arguments: impl IntoIterator<Item = &'a str>) -> Command {
     let mut command = bare_command();
-    command.args(arguments);
+    command.args(arguments).env("TERM", "xterm");
     command
 }
 
@@ -54,7 +54,7 @@ fn verify_shows_its_progress_until_the_report() {
     assert_eq!(piped.err, "");
     let shown = on_terminal(command(arguments), 80, None);
     let (progress, report) = split(&shown);
-    assert!(progress.contains(" %, 0 of 1 MiB"), "{progress:?}");
+    assert!(progress.contains(" %, 227 B of 1.00 MiB"), "{progress:?}");
     assert!(report.contains("\u{1b}[32mclean\u{1b}[0m: 0 damage"), "{report:?}");
 
     let mut plain = command(arguments);
@@ -75,7 +75,7 @@ fn dump_shows_its_progress_while_the_list_goes_into_a_file() {
     let list = NamedTempFile::new().unwrap();
     let shown = on_terminal(command(arguments), 80, Some(list.reopen().unwrap()));
     let (progress, rest) = split(&shown);
-    assert!(progress.contains("  2 %, 0 of 0 MiB"), "{progress:?}");
+    assert!(progress.contains("  2 %, 8 B of 394 B"), "{progress:?}");
     assert_eq!((rest, std::fs::read_to_string(list.path()).unwrap()), ("", piped.out.clone()));
     assert_eq!(on_terminal(command(arguments), 80, None), piped.out);
 }
@@ -91,7 +91,7 @@ fn scrub_shows_the_progress_of_the_node() {
     assert_eq!((piped.status, piped.err.as_str()), (0, ""));
     let shown = on_terminal(command(arguments), 80, None);
     let (progress, summary) = split(&shown);
-    assert!(progress.contains("  0 %, 0 of 2 segments, 0 MiB"), "{progress:?}");
+    assert!(progress.contains("  0 %, 0 of 2 segments, 0 B"), "{progress:?}");
     assert_eq!(summary, piped.out);
 }
 
