@@ -62,7 +62,7 @@ impl StopOptions {
                 return Ok(exit.after_output(program, self.print(subject, &verdict)));
             }
             let needs_only_write = verdict.roles.iter().all(|it| it.is_settled() || it.needs_write);
-            if !verdict.awaits_only_edits() {
+            if verdict.awaits_other_role() {
                 roles.journals().0.iter().for_each(|(check, _)| check.discard_evidence());
             }
             // The advice to write may apply only after another obstacle has gone.

@@ -102,12 +102,11 @@ impl HostVerdict {
         (!roles.is_empty()).then_some(Self { ok_to_stop, roles, journals, not_checked })
     }
 
-    /// Whether only edits can be missing. The journals of a federation roll at different times, so
-    /// each must keep its evidence while it waits for the others.
-    pub(super) fn awaits_only_edits(&self) -> bool {
-        let (journals, others) = self.roles.split_at(self.journals.len());
-        journals.iter().all(|role| role.is_settled() || role.unknown || role.needs_write)
-            && others.iter().all(|role| role.is_settled() || role.needs_write)
+    /// Whether a role other than the journals waits for more than a write. A blocked journal does
+    /// not count: Hadoop's JournalNodes seem to lag after each roll until their cached metrics
+    /// expire, and the evidence of that roll must outlast this time.
+    pub(super) fn awaits_other_role(&self) -> bool {
+        self.roles[self.journals.len()..].iter().any(|role| !role.is_settled() && !role.needs_write)
     }
 
     pub(super) fn to_text(&self, host: &str) -> String {
@@ -135,7 +134,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_idle_journal_keeps_the_evidence_of_another_but_a_blocked_role_does_not() {
+    fn only_another_role_makes_the_evidence_of_a_journal_expire() {
         let journal = |ok_to_stop, unknown| JournalVerdict {
             nameservice: None,
             journal: "j".to_owned(),
@@ -151,11 +150,11 @@ mod tests {
         };
         let awaits = |second, others| {
             let verdict = HostVerdict::new(vec![journal(true, false), second], others, Vec::new());
-            verdict.unwrap().awaits_only_edits()
+            verdict.unwrap().awaits_other_role()
         };
-        assert!(awaits(journal(false, true), Vec::new()));
+        assert!(!awaits(journal(false, true), Vec::new()));
         assert!(!awaits(journal(false, false), Vec::new()));
         let unknown = RoleVerdict { unknown: true, ..RoleVerdict::default() };
-        assert!(!awaits(journal(false, true), vec![unknown]));
+        assert!(awaits(journal(false, true), vec![unknown]));
     }
 }
