@@ -152,11 +152,16 @@ pub fn ineffective_keys(conf: &Configuration) -> Vec<IneffectiveKey> {
         } else {
             objection(conf, plain, parts?.1, &suffixes)?
         };
-        let message = format!("{} sets {key}, {reason}", conf.place(key));
+        let message = format!("{} sets {}, {reason}", conf.place(key), key.escape_debug());
         let found = IneffectiveKey { key: key.to_owned(), message, remedy };
         (!is_variable(key, plain)).then_some(found)
     };
     conf.written().filter_map(|(key, _)| examine(key)).collect()
+}
+
+/// Whether a key has the prefix of `zkfc-rs`, but does not begin with any of its keys.
+pub fn is_unknown_to_zkfc_rs(key: &str) -> bool {
+    key.starts_with(ZKFC_RS_PREFIX) && !OF_ZKFC_RS.iter().any(|known| key.starts_with(known))
 }
 
 /// Returns the suffix of each nameservice and NameNode, with the scope that the suffix needs.
@@ -220,7 +225,8 @@ fn objection(
         None => Some((
             "whose suffix matches no nameservice or NameNode in the site files".to_owned(),
             format!(
-                "use one of the suffixes {valid}, or add the missing name to {} or {}",
+                "remove the suffix, use one of the suffixes {valid}, or add the missing name to {} \
+                 or {}",
                 keys::NAMESERVICES,
                 keys::HA_NAMENODES
             ),

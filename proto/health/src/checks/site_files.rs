@@ -4,7 +4,7 @@ use hadoop_conf::Configuration;
 use hadoop_conf::keys::{
     HTTP_AUTHENTICATION_KERBEROS_ENDPOINT_WHITELIST as WHITELIST, HTTP_AUTHENTICATION_TYPE,
 };
-use hadoop_conf::suffixes::{IneffectiveKey, ineffective_keys};
+use hadoop_conf::suffixes::{IneffectiveKey, ineffective_keys, is_unknown_to_zkfc_rs};
 use hadoop_security::{GROUP_MAPPING, is_accepted_by_hadoop, whitelist_entry_for};
 
 use super::finding::Finding;
@@ -49,6 +49,7 @@ pub fn check(conf: &Configuration) -> Vec<Finding> {
                      daemons and their checks"
                 )
             }
+            key if is_unknown_to_zkfc_rs(key) => format!("remove the key: {}", conf.advice_on(key)),
             key if key.contains('.') => remedy(conf, key),
             // A name without a dot is a feature that the host cannot provide.
             _ => "correct this host's setup".into(),
