@@ -1,5 +1,6 @@
 //! `journalnode dump`: lists the operations in one edits file.
 
+use std::ffi::OsStr;
 use std::fmt;
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
@@ -12,6 +13,7 @@ use hadoop_process::tools::{ToolExit, report};
 use journalnode_changes::{Change, Formatter};
 use journalnode_log::editlog::{Damage, Record, Records, opcode_name};
 use journalnode_log::storage::disk::{Disk, DiskError, DiskFile, OpenMode, RealDisk};
+use journalnode_log::storage::layout;
 use journalnode_log::types::TxId;
 use rustix::fs::{FileType, fstat};
 use serde_json::{Value, json};
@@ -163,7 +165,20 @@ impl<W: Write> Dump<'_, W> {
             writeln!(self.out, "{}", self.summary)?;
         }
         self.out.flush()?;
-        Ok(if self.summary.damaged == 0 { ToolExit::Clean } else { ToolExit::Found })
+        if self.summary.damaged > 0 {
+            return Ok(ToolExit::Found);
+        }
+        // A file that was cut between two operations has no damaged range.
+        let named = self.path().file_name().and_then(OsStr::to_str).and_then(layout::segment);
+        let Some(last) = named.and_then(|segment| segment.last) else { return Ok(ToolExit::Clean) };
+        if self.summary.last >= Some(last.0) {
+            return Ok(ToolExit::Clean);
+        }
+        let path = self.path().display();
+        self.report(format_args!(
+            "{path}: the file ends before transaction {last}, which its name specifies"
+        ));
+        Ok(ToolExit::Found)
     }
 }
 

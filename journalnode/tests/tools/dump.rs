@@ -29,6 +29,17 @@ fn operations_are_listed_with_hadoops_names() {
 }
 
 #[test]
+fn a_finalized_segment_that_was_cut_between_two_operations_is_not_intact() {
+    let copy = GoldenCopy::of("live");
+    let offset = dump(&copy, FIRST, &["--json"]).json_lines()[4]["offset"].as_u64().unwrap();
+    let file = std::fs::File::options().write(true).open(copy.file(FIRST)).unwrap();
+    file.set_len(offset).unwrap();
+    let ran = dump(&copy, FIRST, &[]);
+    assert_eq!(ran.status, 1, "{ran:?}");
+    assert!(ran.err.contains("the file ends before transaction 7"), "{ran:?}");
+}
+
+#[test]
 fn json_has_a_line_for_each_operation_and_the_end() {
     let copy = GoldenCopy::of("live");
     let lines = dump(&copy, FIRST, &["--json"]).json_lines();
