@@ -4,8 +4,8 @@
 //! `JOURNALNODE_BIN` selects another binary, and `COSTS_DIR` selects a directory on another disk.
 
 use std::fs::{self, File};
-use std::io::{Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::io::Write;
+use std::net::TcpListener;
 use std::path::PathBuf;
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -42,16 +42,8 @@ fn kernel_counter(node: &Node, file: &str, name: &str) -> u64 {
     rest.split_whitespace().next().unwrap().parse().unwrap()
 }
 
-fn get(node: &Node, path: &str) -> Vec<u8> {
-    let mut stream = TcpStream::connect(node.http).unwrap();
-    write!(stream, "GET {path} HTTP/1.1\r\nHost: jn\r\nConnection: close\r\n\r\n").unwrap();
-    let mut response = Vec::new();
-    stream.read_to_end(&mut response).unwrap();
-    response
-}
-
 fn metric(node: &Node, name: &str) -> Option<u64> {
-    let text = String::from_utf8(get(node, "/metrics")).unwrap();
+    let text = String::from_utf8(node.get("/metrics")).unwrap();
     text.lines().find(|line| line.starts_with(name))?.rsplit(' ').next()?.parse().ok()
 }
 
@@ -196,7 +188,7 @@ fn segment_is_sent_within_the_bandwidth_limit() {
         journal.config(&[NO_INDEX, NO_SCRUB, ("dfs.image.transfer.bandwidthPerSec", "2m")]);
     let node = start(&config);
     let started = Instant::now();
-    let sent_bytes = get(&node, "/getJournal?jid=j&segmentTxId=1").len() as u64;
+    let sent_bytes = node.get("/getJournal?jid=j&segmentTxId=1").len() as u64;
     assert!(sent_bytes > 8 * MIB);
     assert_within("sending, rate", sent_bytes, quota(2 * MIB, started));
 }

@@ -21,12 +21,14 @@ use tonic::codegen::Service;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Response, Status, Streaming};
 
-use super::limits::{KEEP_ALIVE_INTERVAL, KEEP_ALIVE_TIMEOUT};
 use super::{InspectOptions, socket};
 
 /// How long to wait for a socket. A daemon creates its socket in the background, and after a reload
 /// only once the old process has exited.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// A silent daemon is pinged after this time, and must respond within the same time.
+const PING_TIMEOUT: Duration = Duration::from_secs(5);
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -48,14 +50,14 @@ impl InspectClient {
             }
         };
         let endpoint = Endpoint::from_static("http://localhost")
-            .http2_keep_alive_interval(KEEP_ALIVE_INTERVAL)
-            .keep_alive_timeout(KEEP_ALIVE_TIMEOUT);
+            .http2_keep_alive_interval(PING_TIMEOUT)
+            .keep_alive_timeout(PING_TIMEOUT);
         let channel = endpoint.connect_with_connector(OpenedStream(Some(stream))).await;
         let channel = channel.map_err(|error| InspectClientError::lost(socket, &error))?;
         Ok(Self { socket: socket.to_owned(), grpc: Grpc::new(channel) })
     }
 
-    /// Returns the names of the journals that the node has loaded.
+    /// Returns the names of the formatted journals that the node has loaded.
     pub async fn journals(&mut self) -> Result<Vec<String>, InspectClientError> {
         let answer = self.grpc.list_journals(ListJournalsRequest {}).await;
         answer.map(|answer| answer.into_inner().journals).map_err(|status| self.failed(&status))
@@ -146,7 +148,9 @@ pub enum InspectClientError {
         reason: String,
     },
     /// The node closed the connection, or stopped responding.
-    #[error("lost the connection to {socket}: {reason}; check whether the JournalNode is running")]
+    #[error(
+        "lost the connection to {socket}: {reason}; the JournalNode has exited, or is suspended or hung"
+    )]
     Lost {
         /// The path of the socket.
         socket: PathBuf,

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use itertools::Itertools;
+use journalnode_log::types::JournalId;
 use tokio::sync::{Semaphore, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
@@ -25,12 +27,23 @@ impl InspectContext {
     /// Finds a formatted journal, and loads it if necessary.
     pub(super) async fn journal(&self, name: &str) -> Result<Arc<Journal>, Status> {
         let unknown = |why: String| Status::not_found(format!("journal {name:?}: {why}"));
-        let journal = self.node.find_journal(name).await;
-        let journal = journal.map_err(|error| unknown(error.to_string()))?;
-        if !journal.status().is_formatted() {
-            return Err(unknown("the journal is not formatted on this node".to_owned()));
+        let id = JournalId::new(name).map_err(|error| unknown(error.to_string()))?;
+        if self.node.has_journal(&id).await {
+            let journal = self.node.find_journal(name).await;
+            let journal = journal.map_err(|error| unknown(error.to_string()))?;
+            if journal.status().is_formatted() {
+                return Ok(journal);
+            }
         }
-        Ok(journal)
+        let others = self.formatted_journals().iter().map(|journal| journal.id()).join(", ");
+        let hint = if others.is_empty() { "" } else { ", which has these journals: " };
+        Err(unknown(format!("the journal is not formatted on this node{hint}{others}")))
+    }
+
+    /// Returns the formatted journals that the node has loaded.
+    pub(super) fn formatted_journals(&self) -> Vec<Arc<Journal>> {
+        let loaded = self.node.loaded().into_iter();
+        loaded.filter(|journal| journal.status().is_formatted()).collect()
     }
 }
 

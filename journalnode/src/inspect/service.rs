@@ -41,8 +41,8 @@ impl Inspect for InspectService {
         &self,
         _: Request<ListJournalsRequest>,
     ) -> Result<Response<ListJournalsResponse>, Status> {
-        let loaded = self.inspected.node.loaded();
-        let journals = loaded.iter().map(|journal| journal.id().to_string()).collect();
+        let formatted = self.inspected.formatted_journals();
+        let journals = formatted.iter().map(|journal| journal.id().to_string()).collect();
         Ok(Response::new(ListJournalsResponse { journals }))
     }
 
@@ -78,7 +78,13 @@ async fn chosen_journals(
 ) -> Result<Vec<Arc<Journal>>, Status> {
     match &request.journal {
         Some(name) => Ok(vec![inspected.journal(name).await?]),
-        None => Ok(inspected.node.loaded()),
+        // A scrub of nothing must not pass, because the disk may be empty or unmounted.
+        None => Some(inspected.formatted_journals()).filter(|all| !all.is_empty()).ok_or_else(|| {
+            Status::not_found(
+                "nothing was checked, because the JournalNode has not loaded any formatted journal; \
+                 run `journalnode status`, or specify a journal with --journal",
+            )
+        }),
     }
 }
 

@@ -18,7 +18,7 @@ use std::os::fd::AsRawFd;
 use std::os::unix::fs::{DirBuilderExt, FileTypeExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
-use hadoop_process::host::{files, user_name};
+use hadoop_process::host::user_name;
 use hadoop_process::logging::without_error_codes;
 use rustix::fs::{Mode, OFlags, fchmod, open};
 use rustix::process::geteuid;
@@ -60,7 +60,7 @@ impl SocketFile {
             match Self::create_at(path, options.index_dir.as_deref()) {
                 Ok(created) => return Ok(created),
                 Err(error) => {
-                    let reason = without_error_codes(&files::explain(path, error).to_string());
+                    let reason = without_error_codes(&error.to_string());
                     reasons.push(format!("cannot listen on {}: {reason}", path.display()));
                 }
             }

@@ -172,12 +172,20 @@ impl JournalNode {
         if let Some(journal) = self.loaded_journal(&id) {
             return Ok(journal);
         }
-        let directories = Arc::clone(&self.directories);
-        let wanted = id.clone();
-        let search = async move { directories.existing(&wanted).map(PathBuf::from) };
-        let base = self.blocking().offload(search).await;
+        let base = self.edits_directory_of(&id).await;
         let journal = self.load(id, base, None).await?;
         Ok(self.touched(journal, None))
+    }
+
+    /// Whether a journal is loaded or has a directory. Unlike a request, this check leaves no trace
+    /// of an unknown name in the reports and the metrics.
+    pub(crate) async fn has_journal(&self, id: &JournalId) -> bool {
+        self.loaded_journal(id).is_some() || self.edits_directory_of(id).await.is_some()
+    }
+
+    async fn edits_directory_of(&self, id: &JournalId) -> Option<PathBuf> {
+        let (directories, id) = (Arc::clone(&self.directories), id.clone());
+        self.blocking().offload(async move { directories.existing(&id).map(PathBuf::from) }).await
     }
 
     /// Returns the journal's peers; `None` if no peers are configured or syncing is disabled.

@@ -49,7 +49,7 @@ impl NodeArguments {
         match quorums(conf)?.as_slice() {
             [only] => Ok(only.uri.journal_id.clone()),
             _ => bail!(
-                "the JournalNode has not loaded any journal yet; specify a journal with --journal"
+                "the JournalNode has not loaded any formatted journal; specify a journal with --journal"
             ),
         }
     }

@@ -59,7 +59,7 @@ fn only_the_user_of_the_daemon_and_root_are_served() {
     let socket = node.inspect_socket();
     config.assert_scrubs();
     let scrub_as = |uid| run_to_the_end(journalnode_as(uid, &config, &["scrub"]));
-    assert_ended(&scrub_as(DAEMON_UID), 0, "0 segments");
+    assert_ended(&scrub_as(DAEMON_UID), 2, "nothing was checked");
     assert_ended(&scrub_as(OTHER_UID), 2, "as the JournalNode's user or as root");
 
     let refusal = is_served(OTHER_UID, &socket).unwrap_err();

@@ -56,7 +56,8 @@ impl ConfigDir {
     #[track_caller]
     pub fn assert_scrubs(&self) {
         let output = self.command().arg("scrub").output().unwrap();
-        assert!(output.status.success(), "{output:?}");
+        let is_empty = String::from_utf8_lossy(&output.stderr).contains("nothing was checked");
+        assert!(output.status.success() || is_empty, "{output:?}");
     }
 }
 

@@ -64,6 +64,26 @@ fn scrub(quorum: &Quorum, options: &[&str]) -> Ran {
 }
 
 #[test]
+fn a_mistyped_journal_leaves_no_trace_in_the_daemon() {
+    let mut quorum = Quorum::formatted(&[NEVER]);
+    quorum.segment(&ALL, 1, 3);
+    for ran in [history(&quorum, &["--journal", "typo"]), scrub(&quorum, &["--journal", "typo"])] {
+        assert_eq!(ran.status, 2, "{ran:?}");
+        assert!(ran.err.ends_with("which has these journals: j\n"), "{ran:?}");
+    }
+    assert_eq!(history(&quorum, &[]).status, 0);
+    let metrics = String::from_utf8(quorum.nodes[0].as_ref().unwrap().get("/metrics")).unwrap();
+    assert!(metrics.contains("journal=\"j\"") && !metrics.contains("typo"), "{metrics}");
+}
+
+#[test]
+fn a_scrub_of_an_empty_node_does_not_pass() {
+    let ran = scrub(&Quorum::start(&[NEVER]), &[]);
+    assert_eq!((ran.status, ran.out.as_str()), (2, ""));
+    assert!(ran.err.contains("nothing was checked"), "{ran:?}");
+}
+
+#[test]
 fn a_good_node_is_clean() {
     let mut quorum = Quorum::formatted(&[NEVER]);
     quorum.segment(&ALL, 1, 3);
