@@ -104,8 +104,8 @@ fn only_the_voters_of_a_simple_majority_count() {
         let printed = console.shell("client", "zkfc-rs status || true; zkfc-rs doctor || true")?;
         for text in [
             &format!("{removed}:2181 follower without a vote"),
-            "2 of 2 voters serving",
-            "Losing one more ZooKeeper server",
+            "; 2 of 2 voters serving, 2 needed",
+            "2 of 2 voters serving, 2 needed (observers are not counted)",
             "gives the server no vote",
         ] {
             ensure!(printed.contains(text), "no {text:?} in {printed}");
