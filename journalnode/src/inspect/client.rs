@@ -149,7 +149,7 @@ pub enum InspectClientError {
     },
     /// The node closed the connection, or stopped responding.
     #[error(
-        "lost the connection to {socket}: {reason}; the JournalNode has exited, or is suspended or hung"
+        "lost the connection to {socket}: {reason}; check whether the JournalNode has exited, or is suspended or hung"
     )]
     Lost {
         /// The path of the socket.

@@ -26,7 +26,7 @@ use crate::inspect::InspectClient;
 /// root, and with the JournalNode's options. For another node, use ssh or kubectl exec.
 ///
 /// Exit status: 0 if no damage was found, 1 if a segment was damaged (even if it was repaired), 2
-/// if a segment could not be checked.
+/// if a segment could not be checked, or if the node has loaded no formatted journal.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Examples:

@@ -225,8 +225,8 @@ fn objection(
         None => Some((
             "whose suffix matches no nameservice or NameNode in the site files".to_owned(),
             format!(
-                "remove the suffix, use one of the suffixes {valid}, or add the missing name to {} \
-                 or {}",
+                "use one of the suffixes {valid}, add the missing name to {} or {}, or remove the \
+                 key",
                 keys::NAMESERVICES,
                 keys::HA_NAMENODES
             ),

@@ -54,6 +54,7 @@ impl StopOptions {
     ) -> anyhow::Result<ToolExit> {
         let deadline = Instant::now() + Duration::from_secs(self.timeout.into());
         let mut announced = None;
+        let mut blocked_since: Option<Instant> = None;
         loop {
             let verdict = roles.judge().await?;
             let is_settled = verdict.roles.iter().all(RoleVerdict::is_settled);
@@ -62,7 +63,11 @@ impl StopOptions {
                 return Ok(exit.after_output(program, self.print(subject, &verdict)));
             }
             let needs_only_write = verdict.roles.iter().all(|it| it.is_settled() || it.needs_write);
-            if verdict.awaits_other_role() {
+            blocked_since =
+                verdict.has_blocked_journal().then(|| blocked_since.unwrap_or_else(Instant::now));
+            if verdict
+                .outdates_evidence(blocked_since.map_or(Duration::ZERO, |since| since.elapsed()))
+            {
                 roles.journals().0.iter().for_each(|(check, _)| check.discard_evidence());
             }
             // The advice to write may apply only after another obstacle has gone.

@@ -1,8 +1,14 @@
 //! The result of both `ok-to-stop` commands, as text and as JSON.
 
+use std::time::Duration;
+
 use hadoop_process::tools::terminal::line;
 use itertools::Itertools;
 use serde::Serialize;
+
+/// Hadoop's JournalNodes cache their metrics for 10 s by default, so some seem to lag after each
+/// roll. The evidence of that roll must outlast this time.
+const APPARENT_LAG_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The result for one role of the host.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -102,11 +108,19 @@ impl HostVerdict {
         (!roles.is_empty()).then_some(Self { ok_to_stop, roles, journals, not_checked })
     }
 
-    /// Whether a role other than the journals waits for more than a write. A blocked journal does
-    /// not count: Hadoop's JournalNodes seem to lag after each roll until their cached metrics
-    /// expire, and the evidence of that roll must outlast this time.
-    pub(super) fn awaits_other_role(&self) -> bool {
-        self.roles[self.journals.len()..].iter().any(|role| !role.is_settled() && !role.needs_write)
+    /// Whether a journal waits for more than new edits.
+    pub(super) fn has_blocked_journal(&self) -> bool {
+        let mut journals = self.roles[..self.journals.len()].iter();
+        journals.any(|role| !role.is_settled() && !role.unknown && !role.needs_write)
+    }
+
+    /// Whether the next approval must rest on new edits, because the command waits for something
+    /// else. `blocked_for` is the time for which [`Self::has_blocked_journal`] has held. Each journal
+    /// of a federation keeps its evidence while another journal only waits for its roll.
+    pub(super) fn outdates_evidence(&self, blocked_for: Duration) -> bool {
+        let mut others = self.roles[self.journals.len()..].iter();
+        blocked_for > APPARENT_LAG_TIMEOUT
+            || others.any(|role| !role.is_settled() && !role.needs_write)
     }
 
     pub(super) fn to_text(&self, host: &str) -> String {
@@ -134,7 +148,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_another_role_makes_the_evidence_of_a_journal_expire() {
+    fn evidence_outlasts_an_idle_or_briefly_blocked_journal_but_no_other_obstacle() {
         let journal = |ok_to_stop, unknown| JournalVerdict {
             nameservice: None,
             journal: "j".to_owned(),
@@ -148,13 +162,16 @@ mod tests {
             problems: Vec::new(),
             not_checked: None,
         };
-        let awaits = |second, others| {
-            let verdict = HostVerdict::new(vec![journal(true, false), second], others, Vec::new());
-            verdict.unwrap().awaits_other_role()
+        let verdict = |second, others| {
+            HostVerdict::new(vec![journal(true, false), second], others, Vec::new()).unwrap()
         };
-        assert!(!awaits(journal(false, true), Vec::new()));
-        assert!(!awaits(journal(false, false), Vec::new()));
+        let idle = verdict(journal(false, true), Vec::new());
+        assert!(!idle.has_blocked_journal() && !idle.outdates_evidence(Duration::ZERO));
+        let blocked = verdict(journal(false, false), Vec::new());
+        assert!(blocked.has_blocked_journal());
+        assert!(!blocked.outdates_evidence(Duration::from_secs(10)));
+        assert!(blocked.outdates_evidence(Duration::from_secs(60)));
         let unknown = RoleVerdict { unknown: true, ..RoleVerdict::default() };
-        assert!(awaits(journal(false, true), vec![unknown]));
+        assert!(verdict(journal(false, true), vec![unknown]).outdates_evidence(Duration::ZERO));
     }
 }
