@@ -93,7 +93,7 @@ fn nothing_is_suspended_during_a_pause_or_next_to_hadoops_zkfc() {
     on_testbed("unneeded", &Site::new(), |testbed| {
         let (active, standby) = (testbed.host(Active), testbed.host(Standby));
         testbed.hosts.tool(standby, &["pause"])?;
-        testbed.hosts.await_logged(active, "self-fencing: automatic failover is paused")?;
+        testbed.hosts.await_logged(active, "temporarily off: automatic failover is paused")?;
         ensure_never_suspended(testbed)?;
         wait_until("the pause to end", WAIT_TIMEOUT, || {
             testbed.hosts.tool(standby, &["resume"]).map(Some)
