@@ -132,6 +132,7 @@ fn finalize(node: &mut Sim, epoch: i64) -> bool {
 fn node_that_started_the_next_segment_does_not_offer_its_incomplete_copy() {
     let mut node = left_behind();
     start(&mut node, 2, 10);
+    assert!(!node.directory.edits.contains_key(&file(5, None)), "the copy of writer 1 remains");
     promise(&mut node, 3);
     accept(&mut node);
     assert!(finalize(&mut node, 3));
