@@ -39,7 +39,7 @@ fn the_service_needs_no_setting_if_the_other_ports_restrict_access() {
     {
         let config = ConfigDir::new(&[setting]);
         let _node = Node::start(config.command());
-        config.assert_scrubs();
+        config.assert_has_nothing_to_scrub();
     }
 }
 
@@ -52,7 +52,7 @@ fn the_socket_of_a_killed_process_is_replaced() {
     assert!(socket.exists());
     let node = Node::start(config.command());
     assert_eq!(node.inspect_socket(), socket);
-    config.assert_scrubs();
+    config.assert_has_nothing_to_scrub();
 }
 
 #[test]
@@ -61,7 +61,7 @@ fn a_deleted_socket_is_created_again() {
     let node = Node::start(config.command());
     fs::remove_file(node.inspect_socket()).unwrap();
     node.line_with("creating it again");
-    config.assert_scrubs();
+    config.assert_has_nothing_to_scrub();
 }
 
 #[test]
@@ -77,7 +77,7 @@ fn paths_may_be_longer_than_a_socket_address() {
         for _ in 0..2 {
             let node = Node::start(config.command());
             assert_eq!(node.inspect_socket(), edits.with_file_name(&socket));
-            config.assert_scrubs();
+            config.assert_has_nothing_to_scrub();
         }
     }
 }
@@ -95,7 +95,7 @@ fn the_index_directory_is_used_if_the_parent_of_the_edits_is_not_writable() {
     ]);
     let node = Node::start(unprivileged(config.command()));
     assert_eq!(node.inspect_socket(), index.join("inspect-0.sock"));
-    config.assert_scrubs();
+    config.assert_has_nothing_to_scrub();
     set_mode(0o700);
 }
 

@@ -57,7 +57,7 @@ fn only_the_user_of_the_daemon_and_root_are_served() {
     let Some(config) = shared_host() else { return };
     let node = Node::start(journalnode_as(DAEMON_UID, &config, &[]));
     let socket = node.inspect_socket();
-    config.assert_scrubs();
+    config.assert_has_nothing_to_scrub();
     let scrub_as = |uid| run_to_the_end(journalnode_as(uid, &config, &["scrub"]));
     assert_ended(&scrub_as(DAEMON_UID), 2, "nothing was checked");
     assert_ended(&scrub_as(OTHER_UID), 2, "as the JournalNode's user or as root");

@@ -56,8 +56,15 @@ impl ConfigDir {
     #[track_caller]
     pub fn assert_scrubs(&self) {
         let output = self.command().arg("scrub").output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+    }
+
+    /// Asserts that `journalnode scrub` reaches the daemon, and that the daemon has no journal.
+    #[track_caller]
+    pub fn assert_has_nothing_to_scrub(&self) {
+        let output = self.command().arg("scrub").output().unwrap();
         let is_empty = String::from_utf8_lossy(&output.stderr).contains("nothing was checked");
-        assert!(output.status.success() || is_empty, "{output:?}");
+        assert!(is_empty && output.status.code() == Some(2), "{output:?}");
     }
 }
 
