@@ -258,6 +258,12 @@ fn the_writer_cancels_its_call_to_the_slowest_node() {
         Journal(OkToStop(0)) 30..31; Journal(Write) 31..32; Journal(Write) 32..33";
     let trace = simulate(&["--restarts", "--seed", "0", "--schedule", schedule]);
     assert!(trace.contains("** StopAllowed"), "{trace}");
+
+    // The writer has closed its connections, and the roll depends on the slowest node.
+    let schedule =
+        "idle; in-progress tailing; JournalNodeDown(0, Crash) 1..20; Journal(Write) 2..3";
+    let trace = simulate(&["--restarts", "--seed", "0", "--schedule", schedule]);
+    assert!(trace.contains("** Rolling { requester: Some(0) }"), "{trace}");
 }
 
 #[test]
