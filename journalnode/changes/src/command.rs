@@ -39,6 +39,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 Examples:
   journalnode changes /data/sales --since '09:00 +0100' --until '10:30 +0100'
   journalnode changes /data/sales --op delete,rename,concat_delete
+  journalnode changes /warehouse/sales --exclude '.hive-staging*'
   journalnode changes --since '1 hour ago' --top directory
   journalnode changes --follow --json --cursor-file changes.cursor
   journalnode changes /data/x --from s3://bucket/hdfs
@@ -48,6 +49,10 @@ pub struct ChangesArgs {
     /// Accepts the glob patterns of `hdfs dfs`.
     #[arg(value_name = "PATH")]
     paths: Vec<String>,
+    /// Leave out the operations whose paths are all at or below this path or glob pattern. A pattern
+    /// without a slash, such as '.hive-staging*', matches a name at any depth. Can be repeated.
+    #[arg(long, value_name = "PATTERN")]
+    exclude: Vec<String>,
     /// Begin at this time, such as '2026-12-24 09:11 +0800', '09:00 UTC' or '1 hour ago'. A date,
     /// 'today' or 'yesterday' means midnight.
     #[arg(long, value_name = "TIME")]
@@ -131,7 +136,7 @@ impl ChangesArgs {
         if let Some(position) = cursor.as_ref().and_then(|cursor| cursor.saved) {
             range = Range { after: Some(position), first: None, since_ms: None, ..range };
         }
-        let selection = Selection::new(&self.paths, &self.op, self.client.clone())?;
+        let selection = Selection::new(&self.paths, &self.exclude, &self.op, self.client.clone())?;
         let period = Period { since_ms: range.since_ms, until_ms: range.until_ms };
         let options = self.clone();
         let events = reader::in_background(async move |events| options.read(range, events).await)?;

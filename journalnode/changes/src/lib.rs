@@ -13,6 +13,7 @@ mod operations;
 mod period;
 mod search;
 mod selection;
+mod subtrees;
 mod top;
 
 pub use change::{Change, Time};

@@ -315,8 +315,9 @@ impl Totals {
         }
         if self.has_deletion {
             notes.push(
-                "the edit log does not record who has deleted a path; search the NameNode's audit \
-                 log for cmd=delete at that time"
+                "the edit log does not record who has deleted a path; pass its rpc_client_id to \
+                 --client, which may show the client's host and the owner of its files. Only an \
+                 audit log has the user, and Hadoop 2.7 writes none by default"
                     .to_owned(),
             );
         }

@@ -1,6 +1,6 @@
 //! Decides which operations are shown.
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use journalnode_backup::input::glob::{self, Relation};
 use journalnode_log::editlog::opcodes::{DELETE, RENAME, RENAME_OLD};
 use journalnode_log::editlog::operation::snapshot_path;
@@ -16,20 +16,68 @@ use crate::operations::Opcodes;
 pub(crate) struct Selection {
     /// `None` selects all operations, including those without a path.
     globs: Option<GlobSet>,
+    excluded: Option<Exclusions>,
     opcodes: [bool; 256],
     client: Option<String>,
 }
 
+/// The patterns of `--exclude`.
+#[derive(Debug)]
+struct Exclusions {
+    paths: Option<GlobSet>,
+    /// The patterns for single names, each with a leading slash.
+    names: Option<GlobSet>,
+}
+
+impl Exclusions {
+    fn new(patterns: &[String]) -> Result<Self> {
+        let (paths, names): (Vec<_>, Vec<_>) =
+            patterns.iter().cloned().partition(|it| it.contains('/'));
+        let is_name = |name: &String| !["", ".", ".."].contains(&name.as_str());
+        ensure!(
+            names.iter().all(is_name),
+            "--exclude needs an absolute path, or a name such as '_temporary'"
+        );
+        let names: Vec<_> = names.iter().map(|name| format!("/{name}")).collect();
+        Ok(Self { paths: compile(&paths)?, names: compile(&names)? })
+    }
+
+    /// A rename out of an excluded directory is kept, because it creates a path of interest.
+    fn cover(&mut self, operation: &Operation<'_>) -> bool {
+        let mut paths =
+            operation.path.into_iter().chain(operation.destination).chain(operation.sources());
+        operation.path.is_some() && paths.all(|path| self.contain(path))
+    }
+
+    fn contain(&mut self, Text(path): Text<'_>) -> bool {
+        let is_inside = |globs: &mut GlobSet, path| globs.relation(Text(path)) == Relation::Inside;
+        self.paths.as_mut().is_some_and(|globs| is_inside(globs, path))
+            || self.names.as_mut().is_some_and(|globs| {
+                path.chunk_by(|_, next| *next != b'/').any(|name| is_inside(globs, name))
+            })
+    }
+}
+
+fn compile(paths: &[String]) -> Result<Option<GlobSet>> {
+    let mut globs = Vec::new();
+    for path in paths {
+        globs.extend(glob::parse(path).with_context(|| format!("invalid path {path:?}"))?);
+    }
+    (!globs.is_empty()).then(|| GlobSet::new(&globs)).transpose()
+}
+
 impl Selection {
-    pub(crate) fn new(paths: &[String], ops: &[Opcodes], client: Option<String>) -> Result<Self> {
-        let mut globs = Vec::new();
-        for path in paths {
-            globs.extend(glob::parse(path).with_context(|| format!("invalid path {path:?}"))?);
-        }
-        let globs = (!globs.is_empty()).then(|| GlobSet::new(&globs)).transpose()?;
+    pub(crate) fn new(
+        paths: &[String],
+        excluded: &[String],
+        ops: &[Opcodes],
+        client: Option<String>,
+    ) -> Result<Self> {
+        let globs = compile(paths)?;
+        let excluded = (!excluded.is_empty()).then(|| Exclusions::new(excluded)).transpose()?;
         let mut opcodes = [ops.is_empty(); 256];
         ops.iter().flat_map(|op| &op.0).for_each(|opcode| opcodes[usize::from(*opcode)] = true);
-        Ok(Self { globs, opcodes, client })
+        Ok(Self { globs, excluded, opcodes, client })
     }
 
     #[inline]
@@ -37,6 +85,7 @@ impl Selection {
         self.opcodes[usize::from(change.opcode())]
             && self.globs.as_mut().is_none_or(|globs| has_path(change, globs))
             && self.has_client(change)
+            && !self.excluded.as_mut().is_some_and(|excluded| excluded.cover(&change.operation))
     }
 
     /// Whether an operation that is not selected might have been, if its fields could be decoded

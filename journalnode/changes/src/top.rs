@@ -10,6 +10,7 @@ use journalnode_log::editlog::{Operation, Text};
 use crate::change::Change;
 use crate::format::{json_string, uuid, word};
 use crate::operations::short_name;
+use crate::subtrees::Subtrees;
 
 /// The number of rows in the text output.
 const ROWS: usize = 20;
@@ -19,7 +20,7 @@ const ROWS: usize = 20;
 pub(crate) enum Grouping {
     /// The name of the operation.
     Operation,
-    /// The parent of the operation's path.
+    /// The subtree that contains the operation's path.
     Directory,
     /// The owner that the operation records.
     Owner,
@@ -33,6 +34,7 @@ pub(crate) struct Top {
     by_opcode: Vec<u64>,
     by_name: HashMap<Vec<u8>, u64>,
     by_client_id: HashMap<[u8; 16], Row>,
+    subtrees: Subtrees,
     /// The number of operations that lack the field.
     others: u64,
 }
@@ -60,8 +62,8 @@ impl Row {
 
 impl Top {
     pub(crate) fn new(grouping: Grouping) -> Self {
-        let (by_name, by_client_id) = Default::default();
-        Self { grouping, by_opcode: vec![0; 256], by_name, by_client_id, others: 0 }
+        let (by_name, by_client_id, subtrees) = Default::default();
+        Self { grouping, by_opcode: vec![0; 256], by_name, by_client_id, subtrees, others: 0 }
     }
 
     #[inline]
@@ -70,7 +72,10 @@ impl Top {
             change.operation;
         let name = match (self.grouping, rpc_client_id) {
             (Grouping::Operation, _) => return self.by_opcode[usize::from(change.opcode())] += 1,
-            (Grouping::Directory, _) => path.map(parent),
+            (Grouping::Directory, _) if let Some(Text(path)) = path => {
+                return self.subtrees.add(path);
+            }
+            (Grouping::Directory, _) => None,
             (Grouping::Owner, _) => owner,
             (Grouping::Client, None) => client_name,
             (Grouping::Client, Some(id)) => {
@@ -94,7 +99,8 @@ impl Top {
         for (opcode, count) in (0..=u8::MAX).zip(&self.by_opcode).filter(|(_, count)| **count > 0) {
             *self.by_name.entry(short_name(opcode).into()).or_default() += count;
         }
-        let named = self.by_name.drain().map(|(name, count)| (name, Row { count, client: None }));
+        let named = self.by_name.drain().chain(self.subtrees.rows());
+        let named = named.map(|(name, count)| (name, Row { count, client: None }));
         let clients = self.by_client_id.drain().map(|(id, row)| (uuid(&id).to_vec(), row));
         let mut rows = named.chain(clients).collect_vec();
         rows.sort_unstable_by(|a, b| (Reverse(a.1.count), &a.0).cmp(&(Reverse(b.1.count), &b.0)));
@@ -148,10 +154,4 @@ impl Top {
             out.extend(format!("{}(no {key} is logged)\n", counted(self.others)).bytes());
         }
     }
-}
-
-#[inline]
-fn parent(Text(path): Text<'_>) -> Text<'_> {
-    let end = memchr::memrchr(b'/', path).unwrap_or(0);
-    Text(&path[..end.max(1).min(path.len())])
 }

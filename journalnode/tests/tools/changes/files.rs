@@ -81,7 +81,7 @@ fn each_line_says_what_the_edit_says() {
         2026-01-01T00:11:00.000Z  9         rename          /data/sales/x -> /old/x rpc_client_id=02020202-0202-0202-0202-020202020202
         2026-01-01T00:12:00.000Z  10        delete          /data rpc_client_id=02020202-0202-0202-0202-020202020202
         2026-01-01T00:12:00.000Z~ 11        unknown         opcode=99 fields=unknown
-        journalnode: the edit log does not record who has deleted a path; search the NameNode's audit log for cmd=delete at that time
+        journalnode: the edit log does not record who has deleted a path; pass its rpc_client_id to --client, which may show the client's host and the owner of its files. Only an audit log has the user, and Hadoop 2.7 writes none by default
         journalnode: found 11 operations in transactions 1 to 11 (2026-01-01 00:01:00Z to 2026-01-01 00:12:00Z)
     "#]].assert_eq(&(ran.out + &ran.err));
 }

@@ -60,6 +60,23 @@ fn a_raw_path_means_the_ordinary_path() {
 }
 
 #[test]
+fn an_operation_is_excluded_only_with_all_of_its_paths() {
+    for (words, expected) in [
+        ("--exclude /data", &[3, 4, 5][..]),
+        ("--exclude /data --exclude /all", &[4, 5]),
+        ("/data --exclude sal*", &[2, 3]),
+        ("/data --exclude {all,part}", &[1, 2]),
+        ("/data --exclude ales", &[1, 2, 3]),
+        ("/data --exclude /data/*/x", &[2, 3]),
+    ] {
+        let ran = run(&format!("changes {words}"), "");
+        assert_eq!((ran.status, &txids(&ran)[..]), (0, expected), "{words}: {}", ran.err);
+    }
+    assert_reports(&run("changes --exclude .", ""), 2, "--exclude needs");
+    assert_reports(&run("changes --exclude data/x", ""), 2, "data/x");
+}
+
+#[test]
 fn a_path_by_inode_is_counted_as_not_compared() {
     assert_reports(&run("changes /data", ""), 0, "1 operation could not be compared");
     for words in ["changes", "changes /data --op delete", "changes /data --client nobody"] {
