@@ -1,6 +1,7 @@
 //! `zkfc-rs check-fence` runs commands on another host only if the operator confirms.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -90,6 +91,25 @@ fn commands_need_a_confirmation_whatever_the_role_of_the_namenode() {
                 let text = host.run(host.tool.command(&["doctor"])?, "", false)?;
                 ensure!(text.contains("the SSH login works; no command was run"), "{text}");
             }
+            Ok(())
+        })
+    });
+}
+
+#[test]
+fn a_slow_ssh_keygen_leaves_the_result_open() {
+    WorkDir::run("failover.check_fence.slow_keygen", |root| {
+        block_on(async {
+            let namenode = FakeNameNode::standby().await;
+            let host = RecordingHost::start(root, &namenode)?;
+            let bin = root.join("bin");
+            fs::create_dir(&bin)?;
+            fs::write(bin.join("ssh-keygen"), "#!/bin/sh\nexec sleep 60\n")?;
+            fs::set_permissions(bin.join("ssh-keygen"), PermissionsExt::from_mode(0o755))?;
+            let mut command = host.tool.command(&["check-fence"])?;
+            command.env("PATH", format!("{}:{}", bin.display(), std::env::var("PATH")?));
+            let text = host.run(command, "", false)?;
+            ensure!(text.starts_with("nsd1907/nn2: could not be checked completely"), "{text}");
             Ok(())
         })
     });

@@ -47,7 +47,17 @@ impl Check {
         for file in files {
             let subject = format!("key {}", file.display());
             match public_key(file).await {
-                Ok(public) => self.good(&subject, public.split(' ').next().unwrap_or_default()),
+                Ok(Some(public)) => {
+                    self.good(&subject, public.split(' ').next().unwrap_or_default())
+                }
+                Ok(None) => {
+                    let remedy = "check the load on this host, and test again";
+                    self.doubtful(
+                        &subject,
+                        "ssh-keygen timed out, so the key was not checked",
+                        remedy,
+                    );
+                }
                 Err(why) => {
                     let file = file.display();
                     self.bad(
@@ -93,7 +103,7 @@ impl Check {
 
     pub(super) fn hangs(&mut self, limit: Duration) {
         let found = format!("the remote commands did not finish within {} ms", limit.as_millis());
-        self.bad("target", &found, "check the load and the login scripts on the target");
+        self.doubtful("target", &found, "check the load and the login scripts on the target");
     }
 
     /// Checks that the target has the required tools, and that the login user may kill the process

@@ -56,21 +56,19 @@ impl<'a> UsableKey<'a> {
     }
 }
 
-/// Returns the public key as one line. If ssh cannot use the key file, the error gives the reason
-/// and a suggested fix.
-pub(super) async fn public_key(path: &Path) -> Result<String, String> {
+/// Returns the public key as one line, or `None` if `ssh-keygen` has timed out. If ssh cannot use the
+/// key file, the error gives the reason and a suggested fix.
+pub(super) async fn public_key(path: &Path) -> Result<Option<String>, String> {
     check_file(path)?;
     let key = UsableKey::new(path, &std::env::temp_dir());
     let mut keygen = Command::new("ssh-keygen");
     keygen.args(["-y", "-P", "", "-f"]).arg(key.path());
     keygen.stdin(Stdio::null()).kill_on_drop(true);
     let invalid = |why: &str| format!("ssh cannot read the key: {why}");
-    let output = timeout(READ_TIMEOUT, keygen.output())
-        .await
-        .map_err(|_| invalid("ssh-keygen timed out"))?
-        .map_err(|error| invalid(&format!("cannot start ssh-keygen: {error}")))?;
+    let Ok(output) = timeout(READ_TIMEOUT, keygen.output()).await else { return Ok(None) };
+    let output = output.map_err(|error| invalid(&format!("cannot start ssh-keygen: {error}")))?;
     if output.status.success() {
-        return Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned());
+        return Ok(Some(String::from_utf8_lossy(&output.stdout).trim().to_owned()));
     }
     let message = String::from_utf8_lossy(&output.stderr);
     if message.contains("passphrase") {
