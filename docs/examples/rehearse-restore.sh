@@ -3,6 +3,7 @@
 #   rehearse-restore.sh PLACE [OPTION...]      the options are those of `journalnode restore`, such as --to-time
 # Exits with 0 if the NameNode has loaded the namespace, and otherwise with 1. The copy is always deleted.
 # LOAD_TIMEOUT limits the time that the NameNode may take; the default is 2h.
+# The rehearsal also fails if the archive ends more than MAX_AGE_HOURS ago; the default is 24.
 set -euo pipefail
 umask 077
 
@@ -22,7 +23,7 @@ if [ "${1:-}" = --isolated ]; then
   fi
   hdfs namenode "${@:3}" >"$work/namenode.log" 2>&1 &
   namenode=$!
-  trap 'kill -KILL $namenode 2>/dev/null || true; wait' EXIT
+  trap '{ kill -KILL $namenode || true; wait; } 2>/dev/null' EXIT
   until hdfs dfs -count / '/restore-in-progress-*' >"$work/count" 2>"$work/client.log"; do
     if ! kill -0 $namenode 2>/dev/null; then exit 1; fi
     sleep 2
@@ -34,7 +35,7 @@ if [ "${1:-}" = --isolated ]; then
 fi
 
 if [[ "${1:--}" == -* ]]; then
-  sed -n '2,5s/^# //p' "$0" >&2
+  sed -n '2,6s/^# //p' "$0" >&2
   exit 1
 fi
 
@@ -72,4 +73,11 @@ if [ "$(id -u)" -ne 0 ]; then namespaces+=(--map-root-user); fi
 PATH="$PATH:/usr/sbin:/sbin" timeout "${LOAD_TIMEOUT:-2h}" unshare "${namespaces[@]}" bash "$0" --isolated "$work" "${arguments[@]}" &
 isolated=$!
 wait $isolated
+end_ms="$(sed -n 's/.*"archive_end_ms":\([0-9]*\).*/\1/p' "$work/result.json")"
+hours=$((($(date +%s) - ${end_ms:-0} / 1000) / 3600))
+if [ "$hours" -ge "${MAX_AGE_HOURS:-24}" ]; then
+  rm -f "$work"/*.log
+  echo "The archive ends $hours hours ago, so a restore would lose all later changes. Check that the archiver is running." >&2
+  exit 1
+fi
 echo "The rehearsal has succeeded."

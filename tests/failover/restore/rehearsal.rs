@@ -22,8 +22,9 @@ fn a_rehearsal_loads_the_copy_and_leaves_the_cluster_alone() {
         let listeners = "ss -Hltn | awk '{ print $4 }' | sort";
         let before = cluster.expect("nn02", listeners, 0, ":8020")?;
 
-        let mut running =
-            cluster.command("nn02", &format!("{rehearse} >{}/out", root.display()))?.spawn()?;
+        let mut running = cluster
+            .command("nn02", &format!("{rehearse} >{}/out 2>&1", root.display()))?
+            .spawn()?;
         let status = wait_until("the rehearsal to end", WAIT_TIMEOUT, || {
             Ok(match cluster.try_run("nn02", listeners)?.1 == before {
                 true => running.try_wait()?.map(Some),
@@ -34,6 +35,7 @@ fn a_rehearsal_loads_the_copy_and_leaves_the_cluster_alone() {
         ensure!(status.is_some(), "the rehearsal has opened a port on the host");
         ensure!(status.is_some_and(|status| status.success()), "{printed}");
         ensure!(printed.contains("has loaded 2 directories and 1 files"), "{printed}");
+        ensure!(!printed.contains("Killed"), "{printed}");
         cluster.ensure_content("/data/old", 1)?;
         cluster.ensure_content("/data/new", 2)?;
         cluster.put("/data/later", 3)?;
@@ -41,6 +43,7 @@ fn a_rehearsal_loads_the_copy_and_leaves_the_cluster_alone() {
 
         cluster.expect("nn02", &format!("{rehearse} --to-txid 99999"), 1, "has FAILED")?;
         cluster.expect("nn02", &format!("LOAD_TIMEOUT=0.1 {rehearse}"), 1, "has FAILED")?;
+        cluster.expect("nn02", &format!("MAX_AGE_HOURS=0 {rehearse}"), 1, "ends 0 hours ago")?;
         // The NameNode refuses to load a record that is longer than this limit.
         let limit = r"s|site_file dfs.namenode.name.dir|site_file dfs.namenode.max.op.size 5 dfs.namenode.name.dir|";
         let broken = root.join("broken.sh").display().to_string();

@@ -55,6 +55,7 @@ pub(crate) async fn restore_into(
         ));
     }
     upgrade_advice(written.rolling_upgrade).into_iter().for_each(say);
+    record("archive_end_ms", restorer.windows().await.iter().map(|it| it.times_ms.1).max());
     record("is_rolling_upgrade", written.rolling_upgrade != RollingUpgrade::None);
     say("This copy is for rehearsal only. Its NameNode stays in safe mode. Do not let DataNodes \
          connect to it: they could delete all later blocks. See \"Rehearse a restore\" in \
