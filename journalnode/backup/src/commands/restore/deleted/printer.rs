@@ -146,12 +146,13 @@ impl<'a> Printer<'a> {
         if losses.default.is_some() || rows.iter().all(|row| row.is_undone()) {
             return;
         }
-        say(match total {
-            1 => "Nothing was deleted. Run this command only if the move was an accident.",
-            _ => {
-                "Choose one command. If the accident has several losses, join their numbers with commas.\nIf a path was overwritten again, leave out its later losses."
-            }
-        });
+        if total == 1 {
+            return say("Nothing was deleted. Run this command only if the move was an accident.");
+        }
+        say(
+            "Choose one command. If the accident has several losses, join their numbers with commas.",
+        );
+        say("If a path was overwritten again, leave out its later losses.");
     }
 }
 
