@@ -29,7 +29,9 @@ impl Text {
 impl From<&str> for Text {
     fn from(text: &str) -> Self {
         let text = text.trim();
-        let mut clean: String = text.chars().take(Self::MAX_CHARS).map(harmless).collect();
+        let chars: Vec<_> = text.chars().take(Self::MAX_CHARS).collect();
+        let clean = |(at, c): (usize, &char)| if is_joiner(&chars, at) { *c } else { harmless(*c) };
+        let mut clean: String = chars.iter().enumerate().map(clean).collect();
         if text.chars().nth(Self::MAX_CHARS).is_some() {
             clean.pop();
             clean.push('…');
@@ -42,6 +44,15 @@ impl From<String> for Text {
     fn from(text: String) -> Self {
         Self::from(text.as_str())
     }
+}
+
+/// Whether a character is a joiner or a non-joiner, which emoji and scripts such as Persian need.
+/// Between two ASCII characters, it would only make two names look alike.
+fn is_joiner(chars: &[char], at: usize) -> bool {
+    let is_invisible = |c: &char| harmless(*c) == char::REPLACEMENT_CHARACTER;
+    let neighbours = at.checked_sub(1).and_then(|before| chars.get(before)).zip(chars.get(at + 1));
+    matches!(chars[at], '\u{200c}' | '\u{200d}')
+        && neighbours.is_some_and(|(a, b)| [a, b].iter().any(|c| !c.is_ascii() && !is_invisible(c)))
 }
 
 /// Returns the character, or a replacement if it is whitespace, a control character or invisible.
@@ -80,6 +91,16 @@ mod tests {
         assert_eq!(shown("nn\u{202e}1\u{1b}[2J\u{0}"), "nn\u{fffd}1\u{fffd}[2J\u{fffd}");
         assert_eq!(shown("two\nlines\u{2028}and a\ttab\r\n"), "two lines and a tab");
         assert_eq!(shown("<b>\"é\" & 'דג'</b>"), "<b>\"é\" & 'דג'</b>");
+    }
+
+    #[test]
+    fn joiners_stay_only_where_a_script_needs_them() {
+        for text in
+            ["\u{1f469}\u{200d}\u{1f4bb}", "\u{645}\u{6cc}\u{200c}\u{631}", "PDF\u{200c}\u{647}"]
+        {
+            assert_eq!(*Text::from(text), *text);
+        }
+        assert_eq!(&*Text::from("nn\u{200d}\u{200c}1"), "nn\u{fffd}\u{fffd}1");
     }
 
     #[test]
