@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
+use futures_util::future::BoxFuture;
 use hadoop_conf::HostPort;
 use hadoop_ipc::kerberos::{Service, controller_auth};
 use hadoop_ipc::server::{
@@ -130,6 +131,8 @@ pub struct Daemon {
     rpc: Server,
     http: Option<StatusServer>,
     fencing_tests: FencingTests,
+    /// Explains the starts and the silence of the local NameNode.
+    local_watch: BoxFuture<'static, ()>,
     peers: Peers,
     keeper: Option<LeaseKeeper>,
     enforcer: LeaseEnforcer,
@@ -167,6 +170,8 @@ impl Daemon {
             &options,
             &pages,
         ));
+        let local_watch = reports.local_namenode.clone();
+        let local_watch = Box::pin(local_watch.run(Arc::clone(&settings), pages, handle.clone()));
         let rpc = bind_rpc(&settings, secure.as_ref(), &handle, &reports).await?;
         let http = bind_http(&settings, &failed_parts).await;
         let http = http.map(|http| http.showing(reports).logged_in(login));
@@ -210,6 +215,7 @@ impl Daemon {
             rpc,
             http,
             fencing_tests,
+            local_watch,
             peers,
             keeper,
             enforcer,
@@ -247,6 +253,7 @@ impl Daemon {
         let logins = task::spawn(self.peers.keep_logins(is_needed));
         let fencing_tests =
             task::spawn(self.fencing_tests.run(self.settings, handle.clone(), self.failed_parts));
+        let local_watch = task::spawn(self.local_watch);
         let mut parts = vec![task::spawn(rpc.serve(until(stopped.clone())))];
         if let Some(http) = self.http {
             let source = Arc::new(handle.clone());
@@ -270,6 +277,7 @@ impl Daemon {
         let _ = stopping.send(true);
         logins.abort();
         fencing_tests.abort();
+        local_watch.abort();
         drain(parts).await;
         monitor.abort();
         info!("stopped with status {}", exit.status());

@@ -1,7 +1,7 @@
 //! What this node reports about a journal. Its peers and the controllers base decisions on the
 //! report, and the overview displays it.
 
-use hadoop_peers::state::{JournalNode, JournalReport, SyncState};
+use hadoop_peers::state::{JournalNode, JournalReport, Supervision, SyncState};
 use hadoop_process::tools::time::now_ms;
 use journalnode_log::types::TxId;
 
@@ -38,6 +38,7 @@ pub(crate) fn report(journal: &Journal) -> JournalReport {
             ..JournalNode::default()
         },
         hours: metrics.hours(),
+        supervision: Supervision::of_process(),
         archive: journal.backup.latest().map(|status| status.archive),
         ..JournalReport::default()
     }

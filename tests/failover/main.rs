@@ -91,12 +91,14 @@ mod advice {
     mod journal_procedures;
     mod model;
     mod namenode_procedures;
+    mod namenode_states;
     mod operator;
     mod outages;
     mod outcomes;
     mod patch_night;
     mod proof;
     mod repairs;
+    mod transitions;
     mod write_verdicts;
 }
 

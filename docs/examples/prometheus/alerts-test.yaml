@@ -268,7 +268,7 @@ tests:
           - exp_labels: {severity: warning, nameservice: nsd1907}
             exp_annotations:
               summary: nsd1907 has not been checkpointed for 14h 2m 25s
-              description: The standby normally creates a checkpoint every hour. Without checkpoints, edits accumulate and NameNode restarts take longer. Check the standby's log.
+              description: The standby normally creates a checkpoint every hour. Without checkpoints, edits accumulate and NameNode restarts take longer. Run zkfc-rs status for the cause.
               manual: docs/monitoring.md#alert-hdfsnocheckpoint
       - eval_time: 7h
         alertname: HdfsEditsPileUp
@@ -587,3 +587,81 @@ tests:
               summary: The Kerberos ticket of jn2:8480 has not been renewed
               description: The ticket expires in 48m 0s. Check the KDC and the keytab.
               manual: docs/monitoring.md#alert-journalnodeticketexpires
+
+  - name: the ticket alerts keep firing after a day without a ticket
+    interval: 1m
+    input_series:
+      - series: journalnode_ticket_end_timestamp_seconds{instance="jn1:8480"}
+        values: 1+60x1600
+      - series: zkfc_ticket_end_timestamp_seconds{instance="nn01:8029"}
+        values: 1+60x1600
+    alert_rule_test:
+      - eval_time: 26h
+        alertname: JournalNodeTicketExpires
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: "jn1:8480"}
+            exp_annotations:
+              summary: The Kerberos ticket of jn1:8480 has not been renewed
+              description: The ticket expires in 1s. Check the KDC and the keytab.
+              manual: docs/monitoring.md#alert-journalnodeticketexpires
+      - eval_time: 26h
+        alertname: ControllerTicketExpires
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: "nn01:8029"}
+            exp_annotations:
+              summary: The Kerberos ticket of the controller at nn01:8029 has not been renewed
+              description: The ticket expires in 1s. Check the KDC and the keytab.
+              manual: docs/monitoring.md#alert-controllerticketexpires
+
+  - name: the alerts about a NameNode fire once for both controllers, and a burst raises none
+    interval: 1m
+    input_series:
+      - series: zkfc_namenode_pressure{nameservice="ns", namenode="nn1", kind="rpc-queue", instance="nn01:8029"}
+        values: 1x5 0x14
+      - series: zkfc_namenode_pressure{nameservice="ns", namenode="nn1", kind="heap", instance="nn01:8029"}
+        values: 1x20
+      - series: zkfc_namenode_pressure{nameservice="ns", namenode="nn1", kind="heap", instance="nn02:8029"}
+        values: 1x20
+      - series: zkfc_missing_blocks{nameservice="ns", instance="nn01:8029"}
+        values: 0x5 18x14
+      - series: zkfc_namenode_failed_starts{nameservice="ns", namenode="nn2", instance="nn01:8029"}
+        values: 0x5 2x14
+      - series: zkfc_observer_stopped{nameservice="ns", namenode="nn3", instance="nn01:8029"}
+        values: 0x5 1x14
+    alert_rule_test:
+      - {eval_time: 5m, alertname: HdfsNameNodeUnderPressure, exp_alerts: []}
+      - {eval_time: 5m, alertname: HdfsBlocksMissing, exp_alerts: []}
+      - {eval_time: 5m, alertname: HdfsNameNodeCannotStart, exp_alerts: []}
+      - {eval_time: 5m, alertname: HdfsObserverStopped, exp_alerts: []}
+      - eval_time: 12m
+        alertname: HdfsNameNodeUnderPressure
+        exp_alerts:
+          - exp_labels: {severity: warning, nameservice: ns, namenode: nn1, kind: heap}
+            exp_annotations:
+              summary: NameNode nn1 of ns is under pressure (heap)
+              description: The NameNode is short of heap, has long GC pauses, or has a full RPC queue. Run zkfc-rs status.
+              manual: docs/monitoring.md#alert-hdfsnamenodeunderpressure
+      - eval_time: 12m
+        alertname: HdfsBlocksMissing
+        exp_alerts:
+          - exp_labels: {severity: critical, nameservice: ns}
+            exp_annotations:
+              summary: ns has 18 missing blocks
+              description: Some files cannot be read, and a NameNode that restarts may stay in safe mode. Run zkfc-rs status.
+              manual: docs/monitoring.md#alert-hdfsblocksmissing
+      - eval_time: 12m
+        alertname: HdfsNameNodeCannotStart
+        exp_alerts:
+          - exp_labels: {severity: critical, nameservice: ns, namenode: nn2}
+            exp_annotations:
+              summary: NameNode nn2 of ns exits while it loads its namespace
+              description: Do not restart the active NameNode, whose memory may hold the only usable namespace. Run zkfc-rs status.
+              manual: docs/monitoring.md#alert-hdfsnamenodecannotstart
+      - eval_time: 12m
+        alertname: HdfsObserverStopped
+        exp_alerts:
+          - exp_labels: {severity: critical, nameservice: ns, namenode: nn3}
+            exp_annotations:
+              summary: The observer nn3 of ns has stopped following the edit log
+              description: Clients that read from this observer are waiting. Run zkfc-rs status.
+              manual: docs/monitoring.md#alert-hdfsobserverstopped

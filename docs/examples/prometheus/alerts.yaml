@@ -81,7 +81,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.nameservice }} has not been checkpointed for {{ $value | humanizeDuration }}"
-          description: The standby normally creates a checkpoint every hour. Without checkpoints, edits accumulate and NameNode restarts take longer. Check the standby's log.
+          description: The standby normally creates a checkpoint every hour. Without checkpoints, edits accumulate and NameNode restarts take longer. Run zkfc-rs status for the cause.
           manual: docs/monitoring.md#alert-hdfsnocheckpoint
 
       - alert: HdfsEditsPileUp
@@ -101,6 +101,41 @@ groups:
           summary: "The observer {{ $labels.namenode }} of {{ $labels.nameservice }} is {{ $value | humanize }} transactions behind"
           description: Clients that read from this observer have to wait or get stale reads. Check the observer's load and the value of dfs.ha.tail-edits.period.
           manual: docs/monitoring.md#alert-hdfsobserverbehind
+
+      - alert: HdfsObserverStopped
+        expr: max by (nameservice, namenode) (zkfc_observer_stopped) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The observer {{ $labels.namenode }} of {{ $labels.nameservice }} has stopped following the edit log
+          description: Clients that read from this observer are waiting. Run zkfc-rs status.
+          manual: docs/monitoring.md#alert-hdfsobserverstopped
+
+      - alert: HdfsNameNodeCannotStart
+        expr: max by (nameservice, namenode) (zkfc_namenode_failed_starts) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: NameNode {{ $labels.namenode }} of {{ $labels.nameservice }} exits while it loads its namespace
+          description: Do not restart the active NameNode, whose memory may hold the only usable namespace. Run zkfc-rs status.
+          manual: docs/monitoring.md#alert-hdfsnamenodecannotstart
+
+      - alert: HdfsNameNodeUnderPressure
+        expr: max by (nameservice, namenode, kind) (zkfc_namenode_pressure) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: NameNode {{ $labels.namenode }} of {{ $labels.nameservice }} is under pressure ({{ $labels.kind }})
+          description: The NameNode is short of heap, has long GC pauses, or has a full RPC queue. Run zkfc-rs status.
+          manual: docs/monitoring.md#alert-hdfsnamenodeunderpressure
+
+      - alert: HdfsBlocksMissing
+        expr: max by (nameservice) (zkfc_missing_blocks) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.nameservice }} has {{ $value }} missing blocks"
+          description: Some files cannot be read, and a NameNode that restarts may stay in safe mode. Run zkfc-rs status.
+          manual: docs/monitoring.md#alert-hdfsblocksmissing
 
       - alert: HdfsBackupOld
         expr: time() - max by (nameservice) (zkfc_backup_timestamp_seconds) > 900
@@ -235,10 +270,11 @@ groups:
           manual: docs/monitoring.md#alert-journalnodecertificateexpires
 
       # The daemons renew a ticket after half of its lifetime, which is estimated from the longest remaining time of the last day.
+      # Without a ticket, the metric is the time of the scrape, so the lower bound keeps the alert firing.
       - alert: JournalNodeTicketExpires
         expr: >-
           (journalnode_ticket_end_timestamp_seconds > 0) - time()
-          < clamp_max(0.4 * max_over_time((journalnode_ticket_end_timestamp_seconds - time())[1d:1m]), 3600)
+          < clamp(0.4 * max_over_time((journalnode_ticket_end_timestamp_seconds - time())[1d:1m]), 60, 3600)
         for: 10m
         labels: {severity: critical}
         annotations:
@@ -249,7 +285,7 @@ groups:
       - alert: ControllerTicketExpires
         expr: >-
           (zkfc_ticket_end_timestamp_seconds > 0) - time()
-          < clamp_max(0.4 * max_over_time((zkfc_ticket_end_timestamp_seconds - time())[1d:1m]), 3600)
+          < clamp(0.4 * max_over_time((zkfc_ticket_end_timestamp_seconds - time())[1d:1m]), 60, 3600)
         for: 10m
         labels: {severity: critical}
         annotations:

@@ -86,6 +86,7 @@ pub use interface::{
     Answer, Call, Command, ElectorState, Event, LockWait, SessionEvent, Status, Step, Stop, Stuck,
     Timer,
 };
+pub(crate) use outcome::STEP_DOWN;
 pub use outcome::{ActiveNameNodes, Breadcrumb, Fault, FenceOutcome, HeldLock, LockError, Refusal};
 pub use reason::{LeaveReason, Reason};
 pub use settings::Settings;

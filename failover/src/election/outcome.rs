@@ -35,6 +35,9 @@ pub struct ActiveNameNodes {
     pub other: Observed<Option<NameNodeId>>,
 }
 
+/// The name of the fencing step in which the old active NameNode steps down on request.
+pub(crate) const STEP_DOWN: &str = "transitionToStandby";
+
 /// The outcome of fencing the old active.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum FenceOutcome {

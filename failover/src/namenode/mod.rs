@@ -5,6 +5,7 @@
 
 mod client;
 mod fault;
+mod gc_pause;
 mod health;
 mod namespace;
 mod process;
@@ -19,7 +20,7 @@ pub(crate) use hadoop_peers::state::Suspension;
 pub use health::{HealthMonitor, HealthReport};
 pub(crate) use health::{ReportedRelease, TimedOutCheck};
 pub(crate) use namespace::{NAMENODE_PROTOCOL, namespace_info};
-pub(crate) use process::NameNodeProcess;
+pub(crate) use process::{NameNodeProcess, SilenceCause};
 pub use protocol::{NameNode, ServiceStatus};
 pub use thread_dump::{ThreadDump, ThreadDumpError};
 pub(crate) use transition::{longest_transition, transition_deadline};

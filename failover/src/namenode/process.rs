@@ -9,6 +9,7 @@ use rustix::param::clock_ticks_per_second;
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use serde::{Deserialize, Serialize};
 
+use super::gc_pause::is_in_gc_pause;
 use crate::simulation;
 
 const NAMENODE: Daemon = Daemon {
@@ -17,6 +18,15 @@ const NAMENODE: Daemon = Daemon {
     java_class: "org.apache.hadoop.hdfs.server.namenode.NameNode",
     java_name: "namenode",
 };
+
+/// Why a running NameNode does not respond.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, derive_more::Display)]
+pub(crate) enum SilenceCause {
+    #[display("its process was suspended")]
+    Suspension,
+    #[display("it was in a GC pause")]
+    GcPause,
+}
 
 /// The process of the local NameNode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -101,6 +111,14 @@ impl NameNodeProcess {
     /// Whether a signal has suspended the process (state `T`).
     pub(crate) fn is_stopped(&self) -> bool {
         self.stat().is_some_and(|stat| stat.state == 'T')
+    }
+
+    /// Returns what keeps the process from responding at this moment, if that is known. Blocks.
+    pub(crate) fn silence_cause(&self) -> Option<SilenceCause> {
+        match self.stat()?.state {
+            'T' => Some(SilenceCause::Suspension),
+            _ => is_in_gc_pause(self.pid).then_some(SilenceCause::GcPause),
+        }
     }
 
     /// Whether a SIGSTOP has taken effect. Under a debugger, or while waiting for disk I/O, the

@@ -136,6 +136,14 @@ impl PeerController {
         Ok(())
     }
 
+    /// Returns the controller's report. Hadoop's ZKFC does not support this call.
+    pub(crate) async fn report(&self, timeout: Duration) -> Option<ControllerReport> {
+        let request = JsonProto::default();
+        let JsonProto { json } =
+            self.client.call(timeout, ControllerReport::METHOD, &request).await.ok()?;
+        serde_json::from_str(&json).ok()
+    }
+
     /// Makes the controller repeat its fencing test. Hadoop's ZKFC does not support this call.
     pub(crate) async fn test_fencing(&self, timeout: Duration) -> Result<(), Fault> {
         let request = JsonProto { json: ControllerReport::TEST_FENCING.to_owned() };

@@ -71,7 +71,13 @@ impl EventLoop {
             parts.namenodes.settings.health.rpc_timeout + parts.session_timeout * 2;
         Self {
             engine,
-            history: HistoryObserver::new(&own, detection_timeout, inputs.clone()),
+            history: HistoryObserver::new(
+                &own,
+                detection_timeout,
+                inputs.clone(),
+                Arc::clone(&parts.lock),
+                latest.clone(),
+            ),
             received,
             health: Some(parts.health),
             executor: Executor::new(
@@ -152,7 +158,7 @@ impl EventLoop {
             Input::OperatorRequests(requests) => self.apply_operator_requests(requests),
             Input::Confirmed(confirmation) => self.confirmed(confirmation),
             Input::Unwritten(record) => self.history.keep(record),
-            Input::Amended(record) => self.history.amend(record, &self.latest),
+            Input::Amended(record) => self.history.amend(record),
             Input::Health(report) => self.health_reported(report),
             Input::Woken => self.woken(),
         }
@@ -172,6 +178,8 @@ impl EventLoop {
             && let Some(session) = self.executor.sessions.current()
         {
             self.history.write(session.as_ref());
+        } else if !self.engine.status().in_election {
+            self.history.write_in_own_session();
         }
         self.use_confirmation();
     }
@@ -271,6 +279,7 @@ impl EventLoop {
             snapshot.status = self.engine.status();
             snapshot.session = self.executor.sessions.current_with_start();
             snapshot.has_lost_session = self.engine.has_lost_session();
+            snapshot.paused.clone_from(&self.operators.operator_requests.paused);
             publish_history(snapshot);
         });
     }

@@ -9,11 +9,11 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::snapshot::SharedSnapshot;
 use crate::election::{Answer, CallId, Event, Refusal, RequestId, SessionSeq, Stop};
-use crate::namenode::{HealthReport, TimedOutCheck};
+use crate::namenode::{HealthReport, SilenceCause, TimedOutCheck};
 use crate::rpc::{CallFailure, ControllerCalls, Requester};
 use crate::runtime::status::{ControllerStatus, StatusSource};
 use crate::types::{ActiveNode, NameNodeId, ServiceState};
-use crate::zookeeper::ledger::{Confirmation, FailoverRecord, OperatorRequests};
+use crate::zookeeper::ledger::{Confirmation, FailoverRecord, OperatorRequests, Pause};
 use crate::zookeeper::{LockError, ZooKeeperSession};
 
 /// A handle to a running controller. Clones refer to the same controller.
@@ -67,6 +67,17 @@ impl ControllerHandle {
     /// Whether the local NameNode is known to have transactions that the journal lacks.
     pub(crate) fn has_diverged(&self) -> bool {
         self.latest.read().status.has_diverged
+    }
+
+    /// Returns the pause of automatic failover, as this controller last read it.
+    pub(crate) fn known_pause(&self) -> Option<Pause> {
+        self.latest.read().paused.clone()
+    }
+
+    /// Tells the history why the pending health check has no response yet.
+    pub(crate) fn set_silence_cause(&self, cause: Option<SilenceCause>) {
+        // `change` would make a stalled event loop look alive.
+        self.latest.read().silence_cause = cause;
     }
 
     /// Reports a health check timeout to the engine.

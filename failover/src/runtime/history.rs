@@ -20,10 +20,13 @@ use crate::election::{Answer, Event, Reason, Time};
 use crate::namenode::{HealthReport, TimedOutCheck};
 use crate::types::{ActiveNode, Health, NameNodeId};
 use crate::zookeeper::ledger::{FailoverRecord, NameNodeFailure, ZooKeeperLedger};
-use crate::zookeeper::{SessionId, ZooKeeperSession};
+use crate::zookeeper::{SessionId, ZooKeeperLock, ZooKeeperSession};
 
 /// The time for which an exiting controller waits for a failover record to be written.
 const FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The minimum interval between two sessions that are opened only for the history.
+const OWN_SESSION_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The maximum number of failover records that are queued for writing.
 const MAX_UNWRITTEN: usize = 16;
@@ -37,6 +40,10 @@ pub(super) type ActiveSession = Option<Arc<ZooKeeperSession>>;
 pub(super) struct HistoryObserver {
     own: NameNodeId,
     inputs: Inputs,
+    lock: Arc<ZooKeeperLock>,
+    latest: SharedSnapshot,
+    /// The time at which a session was last opened only for the history.
+    own_session_at: Option<Instant>,
     recorder: Recorder,
     outage: OutageTracker,
     is_stopping: bool,
@@ -52,10 +59,19 @@ pub(super) struct HistoryObserver {
 impl HistoryObserver {
     /// `detection_timeout` is the longest time from the failure of an active NameNode until its lock
     /// is free.
-    pub(super) fn new(own: &ActiveNode, detection_timeout: Duration, inputs: Inputs) -> Self {
+    pub(super) fn new(
+        own: &ActiveNode,
+        detection_timeout: Duration,
+        inputs: Inputs,
+        lock: Arc<ZooKeeperLock>,
+        latest: SharedSnapshot,
+    ) -> Self {
         Self {
             own: own.id.clone(),
             inputs,
+            lock,
+            latest,
+            own_session_at: None,
             recorder: Recorder::new(own.id.clone(), own.hostname.clone()),
             outage: OutageTracker::new(own.clone(), detection_timeout),
             is_stopping: false,
@@ -98,7 +114,7 @@ impl HistoryObserver {
     pub(super) fn observe_health(&mut self, report: &HealthReport, session: ActiveSession) {
         // The health monitor has no record of which timeouts the engine counted as failures.
         if report.changed || self.has_timed_out {
-            let what = format!("{} failed: {}", self.own.namenode, report.why);
+            let what = self.describe_failure(&report.why, report.health == Health::NotResponding);
             let is_well = report.health == Health::Healthy;
             self.report_failure(session, (!is_well).then_some((what, report.detected_after)));
         }
@@ -116,10 +132,16 @@ impl HistoryObserver {
     pub(super) fn observe_timeout(&mut self, check: &TimedOutCheck, session: ActiveSession) {
         self.outage.observe_own(check.since, Observation::Down);
         if !std::mem::replace(&mut self.has_timed_out, true) {
-            let what = format!("{} failed: {}", self.own.namenode, check.why);
+            let what = self.describe_failure(&check.why, true);
             warn!(namenode = %self.own, "{what}");
             self.report_failure(session, Some((what, check.since.elapsed())));
         }
+    }
+
+    fn describe_failure(&self, why: &str, is_silent: bool) -> String {
+        let cause = self.latest.read().silence_cause.filter(|_| is_silent);
+        let cause = cause.map(|cause| format!(" while {cause}")).unwrap_or_default();
+        format!("{} failed{cause}: {why}", self.own.namenode)
     }
 
     pub(super) fn observe_decision(
@@ -154,14 +176,14 @@ impl HistoryObserver {
     }
 
     /// Replaces a record with its amended version from ZooKeeper.
-    pub(super) fn amend(&mut self, record: FailoverRecord, latest: &SharedSnapshot) {
+    pub(super) fn amend(&mut self, record: FailoverRecord) {
         if let Some(timeline) = self.recorder.amend(record) {
             info!(
                 namenode = %self.own,
                 "updated the failover record with the report from the old active NameNode's \
                  controller: {timeline}"
             );
-            latest.change(|snapshot| snapshot.copy_failovers(&self.recorder));
+            self.latest.change(|snapshot| snapshot.copy_failovers(&self.recorder));
         }
     }
 
@@ -216,18 +238,28 @@ impl HistoryObserver {
         if self.unwritten.is_empty() {
             return;
         }
-        let ledger = session.ledger();
+        let (ledger, records) = (session.ledger(), std::mem::take(&mut self.unwritten));
+        self.writing = Some(task::spawn(write_records(ledger, records, self.inputs.clone())));
+    }
+
+    /// Writes the queued failovers while the controller is out of the election, and so has no
+    /// session. A failed promotion may have aborted the last NameNode.
+    pub(super) fn write_in_own_session(&mut self) {
+        let is_due = self.own_session_at.is_none_or(|at| at.elapsed() >= OWN_SESSION_INTERVAL);
+        if self.unwritten.is_empty() || !is_due {
+            return;
+        }
+        self.own_session_at = Some(Instant::now());
+        let (lock, inputs) = (Arc::clone(&self.lock), self.inputs.clone());
         let records = std::mem::take(&mut self.unwritten);
-        let inputs = self.inputs.clone();
         self.writing = Some(task::spawn(async move {
-            for record in records {
-                match ledger.record(record.clone()).await {
-                    Ok(()) => report_amendment(&ledger, &record, &inputs).await,
-                    Err(problem) if problem.is_lost_contact() => {
-                        debug!("cannot add the failover to the history: {problem}; will retry");
-                        let _ = inputs.send(Input::Unwritten(record));
-                    }
-                    Err(problem) => warn!("cannot add the failover to the history: {problem}"),
+            match lock.session().await {
+                Ok(session) => {
+                    write_records(session.ledger(), records, inputs).await;
+                    session.close().await;
+                }
+                Err(_) => {
+                    records.into_iter().for_each(|it| drop(inputs.send(Input::Unwritten(it))))
                 }
             }
         }));
@@ -238,6 +270,19 @@ impl HistoryObserver {
     pub(super) async fn flush(self) {
         if let Some(writing) = self.writing {
             let _ = timeout(FLUSH_TIMEOUT, writing).await;
+        }
+    }
+}
+
+async fn write_records(ledger: ZooKeeperLedger, records: VecDeque<FailoverRecord>, inputs: Inputs) {
+    for record in records {
+        match ledger.record(record.clone()).await {
+            Ok(()) => report_amendment(&ledger, &record, &inputs).await,
+            Err(problem) if problem.is_lost_contact() => {
+                debug!("cannot add the failover to the history: {problem}; will retry");
+                let _ = inputs.send(Input::Unwritten(record));
+            }
+            Err(problem) => warn!("cannot add the failover to the history: {problem}"),
         }
     }
 }

@@ -8,11 +8,13 @@ use tokio::time::Instant;
 
 use super::recorder::{Recorder, Timeline};
 use crate::election::{ElectorState, Status};
+use crate::namenode::SilenceCause;
 use crate::runtime::status::{
     ControllerStatus, Counters, FailoverSummary, SessionStatus, StuckFencing,
 };
 use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
 use crate::zookeeper::ZooKeeperSession;
+use crate::zookeeper::ledger::Pause;
 
 /// The state of the controller after its last step.
 pub(super) struct Snapshot {
@@ -36,6 +38,10 @@ pub(super) struct Snapshot {
     pub(super) ongoing: Option<OngoingFailover>,
     /// The time since which all NameNodes are known to have been inactive.
     pub(super) no_active_since: Option<Instant>,
+    /// The pause of automatic failover, as it was last read.
+    pub(super) paused: Option<Pause>,
+    /// Why the pending health check has no response yet. Only the history reads it.
+    pub(super) silence_cause: Option<SilenceCause>,
 }
 
 /// The latest snapshot, shared with the HTTP server.
@@ -60,6 +66,8 @@ impl SharedSnapshot {
             failovers: Vec::new(),
             ongoing: None,
             no_active_since: None,
+            paused: None,
+            silence_cause: None,
         })))
     }
 

@@ -5,21 +5,36 @@ use std::time::Duration;
 
 use clap::Args;
 use hadoop_health::model::{Condition, Health, Level, NameNodeInfo, NameserviceInfo, Readiness};
+use hadoop_peers::namenode::UserCalls;
 use hadoop_peers::state::{Archive, PollError, PollErrorKind, Polled};
 use hadoop_process::logging::without_error_codes;
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::table::{self, Cell, shown};
 use hadoop_process::tools::terminal::{OutputStyle, Tone, can_erase, line};
 use hadoop_process::tools::time::{self, ago, utc};
+use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use super::Context;
 use crate::monitor::cluster::{ElectionView, Member, Members, NameserviceSnapshot, NodeRecord};
-use crate::monitor::overview::{ClusterSnapshot, Reader};
+use crate::monitor::overview::{ClusterSnapshot, Collector, Reader};
 use crate::settings::NameserviceSettings;
 
 const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
+
+/// The number of users and calls that are shown for a full RPC queue.
+const TOP_CALLS: usize = 5;
+
+/// The callers of a NameNode whose RPC queue is full. They are kept out of the cluster model, which
+/// the daemons publish.
+#[derive(Serialize)]
+struct TopCalls {
+    nameservice: String,
+    namenode: String,
+    /// `None` if the NameNode does not count its calls, or has not responded.
+    calls: Option<Vec<UserCalls>>,
+}
 
 /// Show the state of the NameNodes, the lock, the controllers and ZooKeeper.
 ///
@@ -52,7 +67,7 @@ pub(super) async fn run(context: &Context, options: &StatusArgs) -> anyhow::Resu
         false => collector.poll_with_progress().await,
     };
     loop {
-        let printed = options.print(&snapshot);
+        let printed = options.print(&snapshot, &top_calls(&collector, &snapshot).await);
         let seconds = match options.watch {
             Some(seconds) if printed.is_ok() => seconds,
             Some(_) => return Ok(ToolExit::Clean.after_output("zkfc-rs", printed)),
@@ -61,6 +76,41 @@ pub(super) async fn run(context: &Context, options: &StatusArgs) -> anyhow::Resu
         sleep(Duration::from_secs(seconds)).await;
         snapshot = collector.poll_until_certain().await;
     }
+}
+
+async fn top_calls(collector: &Collector, snapshot: &ClusterSnapshot) -> Vec<TopCalls> {
+    let is_full =
+        |node: &&NameNodeInfo| node.vitals.pressure.is_some_and(|it| it.queue_length.is_some());
+    let mut all = Vec::new();
+    for info in &snapshot.cluster.nameservices {
+        for node in info.namenodes.iter().filter(is_full) {
+            let mut calls = collector.top_calls(&info.name, &node.id).await;
+            calls.iter_mut().for_each(|calls| calls.truncate(TOP_CALLS));
+            all.push(TopCalls {
+                nameservice: info.name.to_string(),
+                namenode: node.id.to_string(),
+                calls,
+            });
+        }
+    }
+    all
+}
+
+fn render_top_calls(top: &TopCalls, style: OutputStyle) -> String {
+    let name = format!("{}/{}", top.nameservice, top.namenode);
+    let Some(calls @ [first, ..]) = top.calls.as_deref() else {
+        return line(format_args!(
+            "The users and calls of {name} are unknown. They need dfs.namenode.top.enabled, and \
+             access to its /jmx."
+        ));
+    };
+    let window = time::span(Duration::from_millis(first.window_ms));
+    let row = |one: &UserCalls| {
+        [one.user.clone(), one.call.clone(), one.count.to_string()].map(Cell::from)
+    };
+    let rows: Vec<_> = calls.iter().map(row).collect();
+    line(format_args!("The most frequent calls that {name} has completed in the last {window}:"))
+        + &table::render(2, ["USER", "CALL", "COUNT"], &rows, style)
 }
 
 fn exit(nameservices: &[NameserviceSnapshot]) -> ToolExit {
@@ -77,10 +127,10 @@ fn exit(nameservices: &[NameserviceSnapshot]) -> ToolExit {
 }
 
 impl StatusArgs {
-    fn print(&self, snapshot: &ClusterSnapshot) -> io::Result<()> {
+    fn print(&self, snapshot: &ClusterSnapshot, top: &[TopCalls]) -> io::Result<()> {
         let mut out = io::stdout().lock();
         if self.json {
-            writeln!(out, "{}", without_error_codes(&to_json(snapshot).to_string()))?;
+            writeln!(out, "{}", without_error_codes(&to_json(snapshot, top).to_string()))?;
             return out.flush();
         }
         if self.watch.is_some() && can_erase(&out) {
@@ -93,6 +143,7 @@ impl StatusArgs {
         writeln!(out, "{}", without_error_codes(&tables.join("\n")))?;
         // The overview page shows the same messages.
         write!(out, "{}", snapshot.cluster)?;
+        top.iter().try_for_each(|top| write!(out, "{}", render_top_calls(top, style)))?;
         out.flush()
     }
 }
@@ -173,6 +224,14 @@ fn errors(snapshot: &NameserviceSnapshot) -> Vec<String> {
     let election = fault(&info.election).filter(|_| is_automatic);
     let mut errors = Vec::from_iter(info.describe_silent_hosts());
     errors.extend(election.map(|why| format!("the election cannot be read: {why}")));
+    errors.extend(info.pause().filter(|_| info.election.is_err()).map(|pause| {
+        format!(
+            "automatic failover was paused by {} at {}: {}",
+            pause.by,
+            utc(pause.at_ms),
+            pause.why
+        )
+    }));
     for node in info.namenodes.iter().filter(|node| !info.is_on_silent_host(&node.address)) {
         let id = &node.id;
         let failure = fault(&node.role).map(|error| &*error.message).or(health_error(node));
@@ -208,11 +267,12 @@ fn namenode_row(info: &NameserviceInfo, node: &NameNodeInfo, holds_lock: bool) -
         (Some(Condition::BecomingActive { .. }), _) => {
             Cell::state("becoming active", Tone::Warning)
         }
+        _ if node.vitals.startup.is_some() => Cell::state("starting", Tone::Warning),
         (None, Ok(role)) => Cell::state(role.to_string(), node.is_active().then_some(Tone::Good)),
         (None, Err(error)) => Cell::state("unknown", error.is_fault().then_some(Tone::Bad)),
     };
     let health = match &node.health {
-        _ if node.condition.is_some() => "-".into(),
+        _ if node.condition.is_some() || node.vitals.startup.is_some() => "-".into(),
         _ if node.is_hidden() => "not checked".into(),
         Err(error) if error.may_be_overload() => Cell::state("unknown", Tone::Warning),
         _ if health_error(node).is_some() => Cell::state("UNHEALTHY", Tone::Bad),
@@ -313,10 +373,11 @@ fn members(members: &Members) -> String {
 }
 
 /// Returns the state of all nameservices as JSON. Unknown values are null.
-fn to_json(ClusterSnapshot { cluster, nameservices }: &ClusterSnapshot) -> Value {
+fn to_json(ClusterSnapshot { cluster, nameservices }: &ClusterSnapshot, top: &[TopCalls]) -> Value {
     json!({
         "all_well": !nameservices.iter().any(|one| one.info.verdict.asks_for_action()),
         "nameservices": nameservices.iter().map(nameservice).collect::<Value>(),
+        "top_calls": top,
         "notes": cluster.foreign.iter().map(ToString::to_string).collect::<Value>(),
     })
 }
@@ -336,7 +397,7 @@ fn nameservice(NameserviceSnapshot { info, election, members }: &NameserviceSnap
         "silent_hosts": info.silent_hosts,
         "unchecked": info.unchecked,
         "to_be_fenced": info.to_be_fenced,
-        "namenodes": info.namenodes.iter().map(namenode).collect::<Value>(),
+        "namenodes": info.namenodes.iter().map(|node| namenode(info, node)).collect::<Value>(),
         "election": election.as_ref().ok().map(election_json),
         "election_error": election.as_ref().err(),
         "zookeeper": {
@@ -348,7 +409,7 @@ fn nameservice(NameserviceSnapshot { info, election, members }: &NameserviceSnap
     })
 }
 
-fn namenode(node: &NameNodeInfo) -> Value {
+fn namenode(info: &NameserviceInfo, node: &NameNodeInfo) -> Value {
     let is_health_known =
         !node.health.as_ref().is_err_and(PollError::is_restriction) && !node.is_health_check_late();
     json!({
@@ -361,6 +422,11 @@ fn namenode(node: &NameNodeInfo) -> Value {
         "not_ready_reason": not_ready_reason(node),
         "safe_mode": node.known_safe_mode().map(|_| true),
         "stalled_ms": node.stall().map(|stall| stall.duration_ms),
+        "startup": info.describe_start(node),
+        "failed_starts": node.vitals.failed_starts.map(|failed| failed.count),
+        "missing_blocks": node.vitals.missing_blocks.map(|missing| missing.count),
+        "pressure": node.vitals.lasting_pressure().collect::<Value>(),
+        "has_stopped_following": node.vitals.has_stopped_following(),
         "lag_txns": node.known_progress().lag_txns,
         "healthy": is_health_known.then(|| node.health == Ok(Health::Healthy)),
         "health_error": health_error(node),
@@ -435,7 +501,7 @@ mod tests {
         snapshot.info.namenodes[0].health = Err(denied);
         let text = rendered(&snapshot, Some(Level::Ok), "nn1 is active.");
         assert!(text.contains("active   not checked") && !text.contains("Superuser"), "{text}");
-        assert_eq!(namenode(&snapshot.info.namenodes[0])["healthy"], Value::Null);
+        assert_eq!(namenode(&snapshot.info, &snapshot.info.namenodes[0])["healthy"], Value::Null);
     }
 
     #[test]

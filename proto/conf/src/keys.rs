@@ -26,6 +26,7 @@ pub const NAMENODE_RPC_ADDRESS: &str = "dfs.namenode.rpc-address";
 pub const NAMENODE_RPC_BIND_HOST: &str = "dfs.namenode.rpc-bind-host";
 pub const NAMENODE_SECONDARY_HTTP_ADDRESS: &str = "dfs.namenode.secondary.http-address";
 pub const NAMENODE_SERVICERPC_ADDRESS: &str = "dfs.namenode.servicerpc-address";
+pub const SAFE_MODE_THRESHOLD: &str = "dfs.namenode.safemode.threshold-pct";
 pub const SHARED_EDITS_DIR: &str = "dfs.namenode.shared.edits.dir";
 pub const AUTOMATIC_FAILOVER: &str = "dfs.ha.automatic-failover.enabled";
 pub const NAMESERVICE_ID: &str = "dfs.nameservice.id";

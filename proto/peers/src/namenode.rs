@@ -1,18 +1,23 @@
 //! The metrics that a NameNode reports only over HTTP.
 
+mod load;
 mod rolling_upgrade;
+mod startup;
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::time::Duration;
 
+use hyper::body::Bytes;
 use serde_json::Value;
 
 use crate::ha_service::NameNodeState;
 use crate::poll_error::of_page;
 use crate::state::{PollError, Polled, Text};
 use crate::web::{Credentials, HttpClient};
+pub use load::{HeapUse, MissingBlocks, UserCalls};
 pub use rolling_upgrade::RollingUpgradeStatus;
+pub use startup::{StartState, Startup, StartupPhase};
 
 /// Each attribute is requested separately, because a whole bean can be megabytes in size.
 const STATE_SINCE: &str = "NameNodeStatus::LastHATransitionTime";
@@ -124,8 +129,7 @@ impl NameNodePages {
 
     /// Whether the NameNode is known to count any DataNode as dead.
     pub async fn has_dead_datanodes(&self) -> bool {
-        let count = self.figure(DEAD_NODE_COUNT).await.ok().flatten();
-        count.and_then(|count| count.as_u64()) > Some(0)
+        self.number(DEAD_NODE_COUNT).await > Some(0)
     }
 
     /// Reads the settings of the running process, which may differ from its site files. The
@@ -185,12 +189,16 @@ impl NameNodePages {
     /// Returns the number of replicas that the NameNode has yet to tell the DataNodes to delete, if
     /// its web server responds.
     pub async fn queued_deletions(&self) -> Option<u64> {
-        self.figure(QUEUED_DELETIONS).await.ok()??.as_u64()
+        self.number(QUEUED_DELETIONS).await
     }
 
     /// Returns the NameNode's safe mode message.
     pub async fn safe_mode_text(&self) -> Result<String, String> {
         self.text(SAFE_MODE).await.map(Option::unwrap_or_default).map_err(|error| error.to_string())
+    }
+
+    async fn number(&self, name: &str) -> Option<u64> {
+        self.figure(name).await.ok()??.as_u64()
     }
 
     /// Returns a text attribute of a bean.
@@ -200,9 +208,13 @@ impl NameNodePages {
 
     /// Returns one attribute of a bean. `name` has the form `BEAN::ATTRIBUTE`.
     pub async fn figure(&self, name: &str) -> Polled<Option<Value>> {
+        Ok(attribute_in(&self.beans(name).await?, name))
+    }
+
+    async fn beans(&self, name: &str) -> Polled<Bytes> {
         let domain = if name.contains('=') { "" } else { "Hadoop:service=NameNode,name=" };
         let read = async |server| self.http.page(&format!("{server}/jmx?get={domain}{name}")).await;
-        Ok(attribute_in(&self.on_any_server(read).await?, name))
+        self.on_any_server(read).await
     }
 
     async fn on_any_server<T, F: Future<Output = io::Result<T>>>(

@@ -42,7 +42,7 @@ pub(super) fn follow_advice(cluster: &mut impl Cluster) -> Result<()> {
             return Ok(());
         }
         let mut follow = || {
-            for Step { text, command, host } in &verdict.steps {
+            for Step { text, command, host, .. } in &verdict.steps {
                 if text.contains("firewall") {
                     cluster.check_firewall(text)?;
                 }
@@ -68,8 +68,9 @@ pub(super) fn follow_advice(cluster: &mut impl Cluster) -> Result<()> {
 }
 
 /// Returns `None` for a step that changes nothing, or whose condition does not apply.
-fn understand(Step { text, command, host }: &Step) -> Result<Option<Action>> {
-    const CHECKS: [&str; 9] = [
+fn understand(Step { text, command, host, .. }: &Step) -> Result<Option<Action>> {
+    const CHECKS: [&str; 10] = [
+        "ps ",
         "zkServer.sh",
         "df",
         "journalctl",

@@ -1,5 +1,6 @@
 use hadoop_health::model::{
-    ClusterInfo, Condition, ControllerReport, Margins, NameNodeInfo, NameserviceInfo, ServiceCheck,
+    ClusterInfo, Condition, ControllerReport, Margins, NameNodeInfo, NameserviceInfo, Pressure,
+    ServiceCheck,
 };
 use hadoop_peers::ha_service::NameNodeState;
 use hadoop_peers::state::PollError;
@@ -267,6 +268,7 @@ impl Page {
         if is_suspended || node.role.is_ok() {
             self.gauge("namenode_suspended", help, &labels[..2], bit(is_suspended));
         }
+        self.vitals(&labels[..2], node);
         let progress = node.known_progress();
         if let Some(lag) = progress.lag_txns {
             let help = "Lag of a standby or observer NameNode, in transactions.";
@@ -280,6 +282,38 @@ impl Page {
         if let Some(txns) = progress.txns_since_checkpoint {
             let help = "Number of transactions since the last checkpoint.";
             self.gauge("txns_since_checkpoint", help, &labels[..1], txns as f64);
+        }
+    }
+
+    fn vitals(&mut self, labels: Labels<'_>, node: &NameNodeInfo) {
+        let vitals = &node.vitals;
+        let help = "Number of consecutive starts that have ended while the NameNode was loading its \
+                    namespace; 0 if there are fewer than two.";
+        let failed = vitals.failed_starts.map_or(0, |failed| failed.count);
+        self.gauge("namenode_failed_starts", help, labels, failed.into());
+        if vitals.startup.is_some() || node.role.is_ok() {
+            let help = "1 if the NameNode is starting, and does not serve RPC calls yet.";
+            self.gauge("namenode_starting", help, labels, bit(vitals.startup.is_some()));
+        }
+        for (kind, has_lasted) in vitals.pressure.iter().flat_map(Pressure::kinds) {
+            let help = "1 if the NameNode has been under pressure for at least 15 s. The kind is \
+                        `heap`, `gc` or `rpc-queue`.";
+            self.gauge(
+                "namenode_pressure",
+                help,
+                &[labels, &[("kind", kind)]].concat(),
+                bit(has_lasted),
+            );
+        }
+        if node.is(NameNodeState::Observer) {
+            let help =
+                "1 if an observer with in-progress tailing has stopped following the edit log.";
+            self.gauge("observer_stopped", help, labels, bit(vitals.has_stopped_following()));
+        }
+        if let Some(missing) = vitals.missing_blocks {
+            let help =
+                "Number of blocks without an intact replica, according to the active NameNode.";
+            self.gauge("missing_blocks", help, &labels[..1], missing.count as f64);
         }
     }
 
@@ -332,6 +366,7 @@ mod tests {
     use futures_util::future::BoxFuture;
     use hadoop_health::model::{FencingTest, SafeMode};
     use hadoop_health::overview::{Overview, Response};
+    use hadoop_peers::namenode::MissingBlocks;
     use hadoop_peers::state::{Archive, PollErrorKind};
     use test_support::manual::metrics::{check_section, families, table};
 
@@ -406,6 +441,11 @@ mod tests {
             let active = &mut cluster.nameservices[0].namenodes[0];
             active.safe_mode = Ok(Some(SafeMode::from_explanation("It was turned on manually.")));
             active.service_check = Ok(ServiceCheck::Waiting { for_ms: 7000 });
+            active.vitals.missing_blocks = Some(MissingBlocks { count: 18, total: 40 });
+            active.vitals.pressure = Some(Pressure { gc_percent: Some(50), ..Pressure::default() });
+            let observer = NameNodeInfo::new("nn3".into(), "nn03:8020".into());
+            let observer = NameNodeInfo { role: Ok(NameNodeState::Observer), ..observer };
+            cluster.nameservices[0].namenodes.push(observer);
             cluster.nameservices[0].has_unfinished_restore = true;
             Some(Arc::new(cluster))
         }
@@ -429,7 +469,11 @@ mod tests {
             "zkfc_spare_servers{nameservice=\"nsd1907\",kind=\"namenode\"} 0",
             "zkfc_spare_servers{nameservice=\"nsd1907\",kind=\"journalnode\"} 1",
             "zkfc_verdict{nameservice=\"nsd1907\",level=\"warning\",sentence=\"nn1 is active. If \
-             the active NameNode fails, no standby will take over: nn2 cannot fence nn1.\"} 1",
+             the active NameNode fails, no standby will take over: nn2 cannot fence nn1. nn1 receives \
+             no checkpoints.\"} 1",
+            "zkfc_missing_blocks{nameservice=\"nsd1907\"} 18",
+            "zkfc_namenode_pressure{nameservice=\"nsd1907\",namenode=\"nn1\",kind=\"gc\"} 1",
+            "zkfc_namenode_pressure{nameservice=\"nsd1907\",namenode=\"nn1\",kind=\"heap\"} 0",
         ] {
             assert!(text.lines().any(|found| found == line), "{line} is not in\n{text}");
         }

@@ -18,6 +18,7 @@ use hadoop_health::poll::{
 };
 use hadoop_ipc::net::{is_local_address, resolve};
 use hadoop_peers::journal_client::Caller;
+use hadoop_peers::namenode::UserCalls;
 use hadoop_peers::poller::{ClusterAccess, Reader};
 use hadoop_peers::state::{PollError, PollErrorKind, Polled, Suspension, Text, record_poll};
 use hadoop_peers::web::Credentials;
@@ -109,6 +110,16 @@ impl Collector {
     /// Returns the identities with which the servers are called.
     pub(crate) fn access(&self) -> &ClusterAccess {
         &self.access
+    }
+
+    /// Returns the most frequent recent users and calls of a NameNode. Only for commands.
+    pub(crate) async fn top_calls(
+        &self,
+        nameservice: &str,
+        namenode: &str,
+    ) -> Option<Vec<UserCalls>> {
+        let client = self.nameservices.iter().find(|one| one.settings.name == nameservice)?;
+        client.poller.top_calls(namenode).await
     }
 
     /// Polls all servers at the same time.
@@ -317,7 +328,12 @@ fn taking_over(election: &ElectionView, info: &NameserviceInfo) -> Option<Ongoin
     let lock = election.lock.as_ref()?;
     let next = lock.node.as_ref().ok()?;
     let is_late = now_ms().saturating_sub(lock.written_ms) > TAKEOVER_TIMEOUT_MS;
-    if is_late || info.active().is_some() || info.namenode(&next.id.namenode)?.role.is_err() {
+    let holder = info.namenode(&next.id.namenode)?;
+    // A NameNode that steps down keeps the lock for a moment, and is not taking over.
+    let last_sign_ms = holder.known_progress().since_ms.max(info.journal.last_write_ms());
+    let has_served = last_sign_ms > Some(lock.written_ms);
+    let reports_itself = holder.controller.version.is_some();
+    if is_late || has_served || reports_itself || info.active().is_some() || holder.role.is_err() {
         return None;
     }
     let old = election.breadcrumb.as_ref().and_then(|breadcrumb| breadcrumb.node.as_ref().ok());
@@ -352,5 +368,11 @@ mod tests {
         lock.node.as_mut().unwrap().id.namenode = "nn2".to_owned();
         let failover = taking_over(&election, &info).unwrap();
         assert_eq!((&*failover.to, failover.from.as_deref()), ("nsd1907/nn2", Some("nsd1907/nn1")));
+        info.namenodes[1].progress.as_mut().unwrap().since_ms = Some(now_ms() + 1);
+        assert_eq!(
+            taking_over(&election, &info),
+            None,
+            "nn2 has been active, and has stepped down"
+        );
     }
 }

@@ -248,16 +248,15 @@ pub(super) fn election(view: &ElectionView) -> Election {
         namenode: lock.node.as_ref().ok().map(|node| node.id.to_string().into()),
         written_ms: lock.written_ms,
     };
-    let pause = |pause: &ledger::Pause| Pause {
-        by: pause.by.as_str().into(),
-        at_ms: pause.at_ms,
-        why: pause.why.as_str().into(),
-    };
     Election {
         formatted: Some(view.is_formatted),
         lock: view.lock.as_ref().map(lock),
         paused: view.paused.as_ref().map(pause),
     }
+}
+
+pub(super) fn pause(pause: &ledger::Pause) -> Pause {
+    Pause { by: pause.by.as_str().into(), at_ms: pause.at_ms, why: pause.why.as_str().into() }
 }
 
 pub(super) fn failovers(records: Vec<FailoverRecord>) -> Vec<Failover> {

@@ -7,6 +7,7 @@ mod collector;
 mod election;
 mod fencing_checks;
 mod host_check;
+mod local_namenode;
 mod observer;
 mod reporter;
 mod scrapes;

@@ -11,6 +11,7 @@ use hadoop_health::overview::{Overview, Response};
 use hadoop_health::poll::{NameNodeAddresses, ServiceProbe};
 use hadoop_health::poll_cache::PollCache;
 use hadoop_peers::poller::Reader;
+use hadoop_peers::state::Supervision;
 use hadoop_peers::state::{FailedParts, PartFailure};
 use hadoop_peers::web::Credentials;
 use hadoop_process::tools::time::now_ms;
@@ -20,6 +21,7 @@ use tokio::time::timeout;
 use super::collector::Collector;
 use super::fencing_checks::FencingTests;
 use super::host_check::HostCheck;
+use super::local_namenode::LocalNameNodeWatch;
 use super::scrapes::ScrapeHistory;
 use crate::namenode::{CallOptions, NameNodeProcess, Suspension};
 use crate::rpc::Reports;
@@ -50,6 +52,7 @@ pub(crate) struct Reporter {
     probe: Option<ServiceProbe>,
     site_files: Arc<SiteFiles>,
     host_check: HostCheck,
+    pub(crate) local_namenode: LocalNameNodeWatch,
     nameservice_names: Vec<String>,
     scrapes: Mutex<ScrapeHistory>,
     /// The latest poll of the nameservices whose metrics this controller exports.
@@ -95,6 +98,7 @@ impl Reporter {
             probe,
             site_files,
             host_check: HostCheck::new(settings, calls, credentials),
+            local_namenode: LocalNameNodeWatch::default(),
             nameservice_names,
             scrapes: Mutex::default(),
             exported: PollCache::default(),
@@ -163,6 +167,10 @@ impl Reporter {
             service_check,
             synced_txid: service_check.and(self.probe.as_ref()).and_then(ServiceProbe::synced_txid),
             no_active_for_ms: self.controller.no_active_for().map(|time| time.as_millis() as u64),
+            failed_starts: self.local_namenode.failed_starts(),
+            paused: self.controller.known_pause().as_ref().map(super::election::pause),
+            supervision: Supervision::of_process(),
+            namenode_supervision: Some(Supervision::of_local_namenode()),
             ..self.last_report()
         }
     }

@@ -13,6 +13,7 @@ use tracing::{info, warn};
 use super::Fencing;
 use super::old_active::OldActive;
 use super::step_log::StepLog;
+use crate::election::STEP_DOWN;
 use crate::election::{Event, FenceOutcome};
 use crate::fence::sequence::{Contact, Progress, Step};
 use crate::fence::{FenceTarget, Fencer, MethodAttempt, PreparedLogin};
@@ -203,7 +204,7 @@ impl<'a> Attempt<'a> {
             return Ok(FenceOutcome::Harmless(status.state));
         }
         namenode.transition_to_standby(limit).await?;
-        Ok(FenceOutcome::Fenced { by: "transitionToStandby".to_owned() })
+        Ok(FenceOutcome::Fenced { by: STEP_DOWN.to_owned() })
     }
 
     /// Ends the attempt instead if the promotion would fail by now.

@@ -19,7 +19,7 @@ use hadoop_process::plural::counted;
 use tokio::time::Instant;
 use vacancy::Vacancy;
 
-use crate::election::{Breadcrumb, Reason};
+use crate::election::{Breadcrumb, Reason, STEP_DOWN};
 use crate::types::{ActiveNode, Health, NameNodeId};
 use crate::zookeeper::ledger::{Explanation, FailoverRecord};
 
@@ -62,8 +62,19 @@ pub(super) struct OutageTracker {
     /// The time at which the current planned failover was requested.
     requested_at: Option<Instant>,
     is_promoting: bool,
+    /// What the current attempt has found of the NameNode in the breadcrumb.
+    predecessor: Option<Predecessor>,
     /// The start and the end of a suspension by self-fencing that no record covers yet.
     suspension: Option<(Instant, Option<Instant>)>,
+}
+
+/// A NameNode whose controller has lost the lock without removing the breadcrumb.
+struct Predecessor {
+    id: NameNodeId,
+    /// The time at which this controller had the lock, and read the breadcrumb.
+    read_at: Instant,
+    /// Whether the NameNode stepped down only when this controller asked it to.
+    has_stepped_down: bool,
 }
 
 /// The NameNode that was seen active most recently.
@@ -87,6 +98,7 @@ impl OutageTracker {
             failed_attempts: None,
             requested_at: None,
             is_promoting: false,
+            predecessor: None,
             suspension: None,
         }
     }
@@ -110,6 +122,13 @@ impl OutageTracker {
                 }
             }
             Reason::LockElsewhere => self.note_other_holder(),
+            Reason::ForeignBreadcrumb(node) => {
+                let id = node.id.clone();
+                self.predecessor = Some(Predecessor { id, read_at: now, has_stepped_down: false });
+            }
+            Reason::Fenced { by, .. } if by == STEP_DOWN => {
+                self.predecessor.iter_mut().for_each(|old| old.has_stepped_down = true);
+            }
             Reason::Rejoining { .. } => self.vacancy.note_retry(),
             Reason::Leaving { .. }
             | Reason::Disconnected
@@ -206,6 +225,7 @@ impl OutageTracker {
         peers: &PeerActivities<'_>,
         record: &mut FailoverRecord,
     ) {
+        let predecessor = self.predecessor.take();
         let start = self.start(now, peers);
         let last = self.last_active(peers);
         if let Some(last) = last {
@@ -216,6 +236,9 @@ impl OutageTracker {
             if record.from.is_none() || record.is_own() {
                 record.from = Some(last.id.clone());
             }
+        }
+        if let Some(cause) = predecessor.and_then(|old| self.lost_lock(&old, last)) {
+            record.why.cause = cause;
         }
         if let Some(start) = start {
             self.describe(now, start, last, record);
@@ -229,6 +252,22 @@ impl OutageTracker {
             let (first, count) = earlier.unwrap_or((now, 0));
             self.failed_attempts = Some((first, count.saturating_add(1)));
         }
+    }
+
+    /// Describes a lock that has vanished although nobody requested a failover. A later symptom of
+    /// the NameNode, or a report from its controller, replaces this cause.
+    fn lost_lock(&self, old: &Predecessor, last: Option<LastActive<'_>>) -> Option<String> {
+        let name = &old.id.namenode;
+        let was_active = last.is_some_and(|last| *last.id == old.id && last.seen_at >= old.read_at);
+        let cause = match old.has_stepped_down || was_active {
+            true => format!(
+                "the controller of {name} lost its ZooKeeper session or its lock while {name} was still active"
+            ),
+            false => {
+                format!("the controller of {name} lost or gave up the lock, and left no reason")
+            }
+        };
+        self.requested_at.is_none().then_some(cause)
     }
 
     /// Extends a reactivation to the suspension that has preceded it. Clients could not write

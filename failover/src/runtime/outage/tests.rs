@@ -4,6 +4,8 @@ use crate::election::{LeaveReason, Time};
 use crate::runtime::recorder::{Recorder, Timeline};
 
 const QUORUM_WAIT: &str = "waiting for a quorum of JournalNodes";
+const WHILE_ACTIVE: &str =
+    "the controller of nn2 lost its ZooKeeper session or its lock while nn2 was still active";
 
 fn node(namenode: &str) -> ActiveNode {
     let id = NameNodeId::new("ns", namenode);
@@ -268,7 +270,23 @@ fn a_namenode_that_serves_without_the_lock_is_no_outage() {
     nn1.see("nn2", Active).decide(Reason::LockFree);
     nn1.tracker.note_missing_quorum();
     assert_eq!(nn1.at(600).see("nn2", Active).no_active_for(), None);
-    assert_outage(&nn1.take_lock(breadcrumb("nn2", 4)).promote(), 1, "the lock is free");
+    assert_outage(&nn1.take_lock(breadcrumb("nn2", 4)).promote(), 1, WHILE_ACTIVE);
+}
+
+#[test]
+fn a_lost_lock_is_blamed_on_the_controller_only_if_its_namenode_was_still_active() {
+    let cause = |by: &str| {
+        let mut nn1 = Harness::new(&["nn2"]);
+        nn1.at(99).see("nn2", Active).at(100).decide(Reason::LockFree);
+        nn1.take_lock(breadcrumb("nn2", 4));
+        nn1.decide(Reason::Fenced { node: node("nn2"), by: by.to_owned() });
+        nn1.promote().record.why.cause
+    };
+    assert_eq!(cause(STEP_DOWN), WHILE_ACTIVE);
+    assert_eq!(
+        cause("sshfence"),
+        "the controller of nn2 lost or gave up the lock, and left no reason"
+    );
 }
 
 #[test]

@@ -120,17 +120,23 @@ pub(super) async fn run(
     let hadoop = Hadoop { program: &options.hdfs, settings: &settings, generic };
     let federation = Federation { context, survey: &survey, requested: options.cluster_id.clone() };
     obtain_namespace(&survey, &federation, &directories, &hadoop).await?;
-    let (spent, is_confirmed) = tokio::join!(
+    let (spent, is_confirmed, failed_starts) = tokio::join!(
         survey.lock(LockChange::Spend),
-        start_check::check(&survey, context.credentials())
+        start_check::check(&survey, context.credentials()),
+        start_check::failed_starts(&survey),
     );
     // A ZooKeeper outage must not keep a NameNode from starting.
     if let Err(error) = spent {
         log(format_args!("skipping the znode check: {error:#}"));
     }
-    let state = match is_confirmed? {
-        true => ", and no obstacle to its start was found",
-        false => ", but not all JournalNodes could confirm that it fits the journal",
+    let state = match (is_confirmed?, failed_starts) {
+        (_, Some(failed)) => format!(
+            ", but {failed}. Do not restart the active NameNode. For the next steps, run `zkfc-rs status`"
+        ),
+        (true, None) => ", and no obstacle to its start was found".to_owned(),
+        (false, None) => {
+            ", but not all JournalNodes could confirm that it fits the journal".to_owned()
+        }
     };
     println!("{} has a namespace{state}", settings.local.id);
     Ok(ToolExit::Clean)

@@ -8,7 +8,24 @@ use hadoop_peers::state::{AccessResult, Sources};
 use hadoop_peers::web::Credentials;
 
 use super::inventory::Survey;
-use crate::monitor::cluster::{LocalHost, NameDirectories};
+use crate::monitor::cluster::{LocalHost, NameDirectories, TOOL_REQUEST_TIMEOUT};
+use crate::namenode::rpc_target;
+use crate::rpc::PeerController;
+
+/// Describes the failed starts that the local controller has seen. They must not prevent the next
+/// start, because the operator may have raised the heap.
+pub(super) async fn failed_starts(survey: &Survey<'_>) -> Option<String> {
+    let local = &survey.settings.local;
+    let controller = PeerController::new(rpc_target(&local.zkfc_address()), &survey.calls);
+    let report = controller.report(TOOL_REQUEST_TIMEOUT).await?;
+    let image_txid = report.host_faults.image_txid();
+    Some(
+        report
+            .failed_starts
+            .filter(|it| !it.is_superseded_by(image_txid))?
+            .describe(&local.id.namenode),
+    )
+}
 
 /// Fails if the NameNode is known to be unable to start. Otherwise returns whether every
 /// JournalNode could be checked; an outage of the journal must not prevent a start.

@@ -11,6 +11,7 @@ use anyhow::Context as _;
 use clap::Args;
 use futures_util::future::join_all;
 use hadoop_conf::HostPort;
+use hadoop_health::model::NameserviceInfo;
 use hadoop_health::model::{ForeignKind, NameNodeInfo};
 use hadoop_health::stop::{
     DataNode, DataNodeProbe, HostVerdict, JournalChecks, RoleVerdict, Roles, SiteJournals,
@@ -135,7 +136,9 @@ impl HostCheck {
         }
         let mut snapshot = self.collector.poll().await;
         // The lists of DataNodes may date from the start of a NameNode.
-        if snapshot.nameservices.iter().any(|ns| ns.info.has_missing_datanodes()) {
+        let is_doubtful =
+            |ns: &NameserviceInfo| ns.has_missing_datanodes() || ns.may_be_in_transition;
+        if snapshot.nameservices.iter().any(|ns| is_doubtful(&ns.info)) {
             snapshot = self.collector.poll_until_certain().await;
         }
         let journals = self.journals.judge().await;

@@ -125,6 +125,8 @@ fn obstacle_to_failover(ns: &NameserviceInfo) -> Option<&'static str> {
     let margins = &ns.verdict.margins;
     if ns.namenodes.iter().filter(|node| node.is_active()).count() > 1 {
         Some("another NameNode is active too")
+    } else if ns.may_be_in_transition {
+        Some("a failover may be in progress")
     } else if ns.active().is_some_and(|it| it.controller.is_down()) && !ns.has_manual_failover() {
         Some("a planned failover needs the active NameNode's controller, which does not respond")
     } else if margins.journalnodes.spare.is_some_and(i64::is_negative) {

@@ -66,7 +66,7 @@ impl History {
     pub fn latest_first(&self) -> Vec<FailoverRecord> {
         let mut records: Vec<FailoverRecord> = Vec::new();
         for record in self.lines.iter().filter_map(|line| serde_json::from_str(line).ok()) {
-            // A failed attempt is stored only when its controller has a session again. A successful
+            // A failed attempt may be stored long after it has ended. A successful
             // one is stored by the lock holder, so its place is right even if the clocks differ.
             let FailoverRecord { outcome, at_ms, .. } = &record;
             let is_later = |stored: &&FailoverRecord| {

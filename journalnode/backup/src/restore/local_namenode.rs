@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use hadoop_conf::Configuration;
+use hadoop_conf::keys::SAFE_MODE_THRESHOLD;
 use hadoop_conf::keys::{HA_NAMENODE_ID, NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR};
 use hadoop_conf::nameservices::effective_key;
 use hadoop_conf::storage_directories::storage_directories;
@@ -15,8 +16,6 @@ use journalnode_log::storage::layout::before_restore;
 use journalnode_log::storage::lock::holder;
 
 use crate::archive::{CURRENT, Cluster, ClusterNameNode};
-
-const THRESHOLD: &str = "dfs.namenode.safemode.threshold-pct";
 
 /// The NameNode that is configured to run on this host.
 pub(crate) struct LocalNameNode {
@@ -75,7 +74,11 @@ impl LocalNameNode {
         let image_directories = for_images.len();
         let directories: Vec<_> =
             for_images.into_iter().chain(listed(NAMENODE_EDITS_DIR)?).unique().collect();
-        let threshold = if conf.raw(THRESHOLD).is_some() { conf.float(THRESHOLD)? } else { 0.999 };
+        let threshold = if conf.raw(SAFE_MODE_THRESHOLD).is_some() {
+            conf.float(SAFE_MODE_THRESHOLD)?
+        } else {
+            0.999
+        };
         let (cluster, name) = (cluster.clone(), namenode.name.clone());
         Ok(Self { cluster, name, directories, image_directories, safe_mode_threshold: threshold })
     }

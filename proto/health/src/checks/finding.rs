@@ -77,10 +77,13 @@ impl Finding {
     /// Replaces the remedy with the steps that end an outage.
     #[must_use]
     pub fn with_steps(self, steps: &[Step]) -> Self {
-        let mut parts = steps.iter().zip(1..).map(|(Step { text, command, host }, number)| {
-            let host = host.as_ref().map(|host| format!(" on {host}")).unwrap_or_default();
-            let command = command.as_ref().map(|command| format!(" `{command}`{host}."));
-            format!("({number}) {text}{}", command.unwrap_or_default())
+        let mut parts = steps.iter().zip(1..).map(|(step, number)| {
+            let commands =
+                step.placed_commands().into_iter().map(|(at, command)| match step.host {
+                    Some(_) => format!(" `{command}` on {at}."),
+                    None => format!(" `{command}`."),
+                });
+            format!("({number}) {}{}", step.text, commands.collect::<String>())
         });
         Self { remedy: Some(parts.join(" ")), steps: steps.to_vec(), ..self }
     }
@@ -231,7 +234,8 @@ mod tests {
 
     #[test]
     fn the_steps_that_end_an_outage_come_last_and_stand_alone() {
-        let steps = [Step { text: "Start it:".into(), command: Some("start".into()), host: None }];
+        let steps =
+            [Step { text: "Start it:".into(), command: Some("start".into()), ..Step::default() }];
         let findings = [
             Finding::bad("znodes", "lock", "free", "").with_steps(&steps),
             Finding::bad("NameNodes", "ns", "none is active", "").with_steps(&steps),

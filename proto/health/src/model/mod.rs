@@ -13,12 +13,15 @@ mod host;
 mod namenode;
 mod nameservice;
 mod prediction;
+mod pressure;
 mod reports;
 mod rules;
 mod short_names;
 mod skipped_check;
+mod starts;
 mod tailing;
 mod verdict;
+mod vitals;
 mod zookeeper;
 
 pub use election::{
@@ -32,8 +35,12 @@ pub use namenode::{
 };
 pub use nameservice::{ClusterInfo, ForeignKind, ForeignNameservice, NameserviceInfo};
 pub use prediction::{Precondition, Prediction, QuorumKind, Takeover};
+pub use pressure::Pressure;
+pub(crate) use pressure::{FULL_HEAP_PERCENT, GcTime, LoadSample, PressureWatch};
 pub use reports::ControllerReport;
 pub use skipped_check::SkippedCheck;
+pub use starts::{FailedStarts, StartWatch};
 pub use tailing::{MIN_TOLERANCE_MS, TailingDelay, TailingPolicy};
-pub use verdict::{Level, Margin, Margins, Step, Verdict, Writes};
+pub use verdict::{CommandForm, Level, Margin, Margins, Step, Verdict, Writes};
+pub use vitals::{NameNodeSettings, ObserverLag, Vitals};
 pub use zookeeper::{EnsembleInfo, ZooKeeperRole, ZooKeeperServerInfo};

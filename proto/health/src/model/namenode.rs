@@ -3,13 +3,16 @@
 use std::collections::BTreeMap;
 
 use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::namenode::MissingBlocks;
 use hadoop_peers::state::{
-    AccessResult, Implementation, PollError, PollErrorKind, Polled, Suspension, Text, error_kind,
+    AccessResult, Implementation, PollError, PollErrorKind, Polled, Supervision, Suspension, Text,
+    error_kind,
 };
 use serde::{Deserialize, Serialize};
 
 use super::election::FencingTest;
 use super::host::HostFaults;
+use super::vitals::Vitals;
 
 /// The time in which the DataNodes find a NameNode that has started.
 const REGISTRATION_TIMEOUT_MS: u64 = 90_000;
@@ -26,7 +29,7 @@ const HEARTBEAT_TIMEOUT_SECONDS: u64 = 180;
 const STALE_HEARTBEAT_SECONDS: u64 = 30;
 
 /// One NameNode and its controller.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct NameNodeInfo {
     /// The NameNode's ID within its nameservice.
     pub id: Text,
@@ -55,6 +58,8 @@ pub struct NameNodeInfo {
     pub condition: Option<Condition>,
     /// The values from the NameNode's web server.
     pub progress: Polled<NameNodeProgress>,
+    /// What explains a NameNode that is starting, slow or short of blocks.
+    pub vitals: Vitals,
     /// The NameNode's controller.
     pub controller: ControllerInfo,
     /// The latest result of each other controller's fencing test against this NameNode.
@@ -78,6 +83,7 @@ impl NameNodeInfo {
             obstacle: None,
             condition: None,
             progress: Err(PollError::not_polled()),
+            vitals: Vitals::default(),
             controller: ControllerInfo::default(),
             fencing: Vec::new(),
         }
@@ -285,6 +291,13 @@ impl SafeMode {
         };
         Self { cause, explanation }
     }
+
+    /// Returns the blocks that no DataNode has reported, if safe mode is waiting for them.
+    pub fn lacking_blocks(&self) -> Option<MissingBlocks> {
+        let is_waiting = self.cause == SafeModeCause::MissingBlocks
+            && self.explanation.contains("blocks to reach the threshold");
+        MissingBlocks::from_safe_mode_text(&self.explanation).filter(|_| is_waiting)
+    }
 }
 
 /// The state of a `getFileInfo("/")` call, which needs a free handler and the namespace lock.
@@ -429,6 +442,10 @@ pub struct ControllerInfo {
     pub host_faults: HostFaults,
     /// Whether the controller's last health check of its NameNode has passed.
     pub finds_namenode_healthy: bool,
+    /// What has started the controller, according to its last report.
+    pub supervision: Option<Supervision>,
+    /// What starts the controller's NameNode, according to the controller's last report.
+    pub namenode_supervision: Option<Supervision>,
 }
 
 impl Default for ControllerInfo {
@@ -443,6 +460,8 @@ impl Default for ControllerInfo {
             changed_keys: Vec::new(),
             host_faults: HostFaults::default(),
             finds_namenode_healthy: false,
+            supervision: None,
+            namenode_supervision: None,
         }
     }
 }

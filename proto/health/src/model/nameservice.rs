@@ -10,13 +10,14 @@ use hadoop_peers::state::{
     SilentSource, SyncState, Text, list,
 };
 
-use super::election::{Election, Failover, OngoingFailover};
+use super::election::{Election, Failover, OngoingFailover, Pause};
 use super::namenode::{Health, LateRole, NameNodeInfo};
 use super::prediction::{Precondition, Prediction};
 use super::short_names::{distinct, host};
 use super::skipped_check::SkippedCheck;
 use super::tailing::{CHECKPOINT_TIMEOUT_MS, TailingDelay, TailingPolicy};
 use super::verdict::Verdict;
+use super::vitals::describe_startup;
 use super::zookeeper::EnsembleInfo;
 
 /// The result of polling a cluster once.
@@ -66,6 +67,13 @@ pub struct NameserviceInfo {
     pub journal: JournalInfo,
     /// Whether the namespace contains the hold files that mark an unfinished restore.
     pub has_unfinished_restore: bool,
+    /// Whether this poll has listed the root directory, and has found no hold file.
+    pub is_restore_ruled_out: bool,
+    /// Whether the roles and the JournalNodes may have been read on both sides of a transition, so
+    /// that only another poll can show a fault.
+    pub may_be_in_transition: bool,
+    /// The pause of automatic failover that a controller remembers.
+    pub remembered_pause: Option<Pause>,
     /// The estimated start of the current write outage.
     pub down_since_ms: Option<u64>,
     /// The health assessment, which [`ClusterInfo::judge`] fills in.
@@ -98,6 +106,17 @@ impl NameserviceInfo {
         daemons
             .flat_map(|(name, parts)| parts.iter().map(move |part| (name.clone(), part)))
             .collect()
+    }
+
+    /// Returns the pause of automatic failover. A pause outlasts an outage of ZooKeeper.
+    pub fn pause(&self) -> Option<&Pause> {
+        self.election.as_ref().map_or(self.remembered_pause.as_ref(), |it| it.paused.as_ref())
+    }
+
+    /// Describes the progress of a NameNode that is starting.
+    pub fn describe_start(&self, node: &NameNodeInfo) -> Option<String> {
+        let last_txid = self.journal.majority_txid().or(self.journal.committed_txid);
+        Some(describe_startup(node.vitals.startup.as_ref()?, last_txid))
     }
 
     /// Returns the evidence that this host's settings lead to other servers than the daemons use.
@@ -214,6 +233,9 @@ impl NameserviceInfo {
             failovers: Vec::new(),
             journal: JournalInfo::default(),
             has_unfinished_restore: false,
+            is_restore_ruled_out: false,
+            may_be_in_transition: false,
+            remembered_pause: None,
             down_since_ms: None,
             verdict: Verdict::default(),
             unchecked: Vec::new(),

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use hadoop_peers::state::{Suspension, Text};
+use hadoop_peers::state::{Supervision, Suspension, Text};
 use serde::{Deserialize, Serialize};
 
-use super::election::{FencingTest, OngoingFailover};
+use super::election::{FencingTest, OngoingFailover, Pause};
 use super::host::HostFaults;
 use super::namenode::{Health, ServiceCheck};
+use super::starts::FailedStarts;
 
 /// The information that only a controller can provide. A new field needs a default, because the
 /// controllers of the previous release do not send it.
@@ -49,6 +50,18 @@ pub struct ControllerReport {
     /// What the controller has found wrong on its own host.
     #[serde(default)]
     pub host_faults: HostFaults,
+    /// The starts of the controller's NameNode that have ended while it was loading.
+    #[serde(default)]
+    pub failed_starts: Option<FailedStarts>,
+    /// The pause of automatic failover, as the controller last read it from ZooKeeper.
+    #[serde(default)]
+    pub paused: Option<Pause>,
+    /// What has started the controller.
+    #[serde(default)]
+    pub supervision: Option<Supervision>,
+    /// What starts the controller's NameNode.
+    #[serde(default)]
+    pub namenode_supervision: Option<Supervision>,
 }
 
 impl ControllerReport {

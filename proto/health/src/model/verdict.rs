@@ -105,6 +105,19 @@ pub struct Step {
     pub command: Option<Text>,
     /// The host on which to run the command; `None` means any host.
     pub host: Option<Text>,
+    /// The forms of the command, if it is unknown how the daemon is started on its host. `command`
+    /// is the first form.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub forms: Vec<CommandForm>,
+}
+
+/// The command for one kind of host.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct CommandForm {
+    /// The kind of host, such as "with systemd".
+    pub label: Text,
+    /// The command to run.
+    pub command: Text,
 }
 
 impl Step {
@@ -113,8 +126,17 @@ impl Step {
         Self {
             text: "For more details, run the diagnostic checks:".into(),
             command: Some("zkfc-rs doctor".into()),
-            host: None,
+            ..Self::default()
         }
+    }
+
+    /// Returns each form of the command, after the place where it applies, as in "nn01, with systemd".
+    pub fn placed_commands(&self) -> Vec<(String, &Text)> {
+        let host = self.host.as_deref().unwrap_or("any host");
+        if self.forms.is_empty() {
+            return self.command.iter().map(|command| (host.to_owned(), command)).collect();
+        }
+        self.forms.iter().map(|form| (format!("{host}, {}", form.label), &form.command)).collect()
     }
 }
 
@@ -145,9 +167,10 @@ impl Step {
     /// Formats steps for a terminal, as a numbered list with each command below its step.
     pub fn list(steps: &[Self]) -> String {
         let item = |(step, number): (&Self, usize)| {
-            let host = step.host.as_deref().unwrap_or("any host");
-            let command = step.command.as_ref().map(|line| format!("     on {host}:  {line}\n"));
-            format!("  {number}. {}\n{}", step.text, command.unwrap_or_default())
+            let commands = step.placed_commands().into_iter();
+            let commands: String =
+                commands.map(|(at, line)| format!("     on {at}:  {line}\n")).collect();
+            format!("  {number}. {}\n{commands}", step.text)
         };
         steps.iter().zip(1..).map(item).collect()
     }

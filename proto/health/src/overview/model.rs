@@ -7,7 +7,7 @@ use hadoop_peers::ha_service::NameNodeState;
 use hadoop_peers::state::{Archive, Hours, JournalNode, SilentSource, Text};
 use serde::{Deserialize, Serialize};
 
-use crate::model::{Election, Failover, FencingTest, OngoingFailover, Verdict};
+use crate::model::{Election, Failover, FencingTest, OngoingFailover, Pause, Verdict};
 
 /// The state of one or more nameservices at one point in time. A `…_ms` field that is a point in
 /// time, such as `at_ms` or `since_ms`, is in milliseconds since 1970, by the clock of the
@@ -78,6 +78,9 @@ pub struct Nameservice {
     pub to_be_fenced: Option<Text>,
     /// The election in ZooKeeper; `None` if it could not be read.
     pub election: Option<Election>,
+    /// The pause of automatic failover. If `election` is `None`, a controller has remembered it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub paused: Option<Pause>,
     /// The NameNodes, in configuration order.
     pub namenodes: Vec<NameNode>,
     /// How long the active NameNode may be unresponsive before its controller lets another NameNode
@@ -154,6 +157,21 @@ pub struct NameNode {
     /// Whether the NameNode's state is unknown because the polling user may not read it.
     #[serde(default)]
     pub access_denied: bool,
+    /// The phase and the progress of a NameNode that is starting.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub startup: Option<Text>,
+    /// The number of consecutive starts that have ended while the NameNode was loading.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failed_starts: Option<u32>,
+    /// The number of missing blocks, for the active NameNode.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub missing_blocks: Option<u64>,
+    /// The kinds of lasting pressure: `heap`, `gc` and `rpc-queue`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub pressure: Vec<Text>,
+    /// Set if an observer has stopped following the edit log.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_stopped_following: bool,
 }
 
 /// The JournalNodes of a nameservice.

@@ -80,6 +80,7 @@ fn nameservice(ns: &Nameservice) -> NameserviceInfo {
         failover: ns.failover.clone(),
         failovers: ns.failovers.clone(),
         journal,
+        is_restore_ruled_out: true,
         verdict: ns.verdict.clone().unwrap_or_default(),
         ..NameserviceInfo::new(ns.nameservice.clone())
     }
@@ -129,9 +130,6 @@ fn namenode(node: &NameNode) -> NameNodeInfo {
 fn controller(node: &NameNode) -> ControllerInfo {
     ControllerInfo {
         version: node.controller_version.clone(),
-        changed_keys: Vec::new(),
-        host_faults: Default::default(),
-        finds_namenode_healthy: false,
         listens: match node.controller_listens {
             Some(true) => Ok(()),
             Some(false) => {
@@ -144,5 +142,6 @@ fn controller(node: &NameNode) -> ControllerInfo {
             .map(Implementation::from_java_flag)
             .ok_or_else(PollError::not_polled),
         self_fencing: SelfFencing::from_report(node.self_fencing, node.self_fencing_error.clone()),
+        ..ControllerInfo::default()
     }
 }

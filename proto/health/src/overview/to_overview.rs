@@ -49,7 +49,8 @@ fn nameservice(ns: &NameserviceInfo) -> Nameservice {
         verdict: Some(ns.verdict.clone()),
         to_be_fenced: ns.to_be_fenced.clone(),
         election: ns.election.clone().ok(),
-        namenodes: ns.namenodes.iter().map(namenode).collect(),
+        paused: ns.pause().cloned(),
+        namenodes: ns.namenodes.iter().map(|node| namenode(ns, node)).collect(),
         silence_limit_ms: ns.health_timeout_ms,
         failover: ns.failover.clone(),
         journal: Journal::from(&ns.journal),
@@ -59,7 +60,7 @@ fn nameservice(ns: &NameserviceInfo) -> Nameservice {
     }
 }
 
-fn namenode(node: &NameNodeInfo) -> NameNode {
+fn namenode(ns: &NameserviceInfo, node: &NameNodeInfo) -> NameNode {
     let progress = node.known_progress();
     let controller = &node.controller;
     let (healthy, health_error) = match &node.health {
@@ -101,6 +102,11 @@ fn namenode(node: &NameNodeInfo) -> NameNode {
         safe_mode: node.safe_mode.as_ref().ok().map(Option::is_some),
         stalled_ms: node.stall().map(|stall| stall.duration_ms),
         access_denied: is_restricted(&node.role),
+        startup: ns.describe_start(node).map(Into::into),
+        failed_starts: node.vitals.failed_starts.map(|failed| failed.count),
+        missing_blocks: node.vitals.missing_blocks.map(|missing| missing.count),
+        pressure: node.vitals.lasting_pressure().map(Into::into).collect(),
+        has_stopped_following: node.vitals.has_stopped_following(),
     }
 }
 

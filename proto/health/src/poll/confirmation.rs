@@ -6,7 +6,7 @@ use hadoop_peers::ha_service::NameNodeState;
 
 use crate::model::{ClusterInfo, Health, NameNodeInfo, NameserviceInfo};
 
-/// The longest wait, which covers a stall and a controller's check of its host.
+/// The longest wait, which covers a stall, pressure and a controller's check of its host.
 const MAX_CONFIRMATION: Duration = Duration::from_secs(20);
 
 /// The time in which a controller notices that its NameNode has started or exited.
@@ -19,7 +19,8 @@ const METRICS_DELAY: Duration = Duration::from_secs(12);
 /// stays in this state.
 pub fn confirmation_time(cluster: &ClusterInfo) -> Duration {
     let of_nameservice = |ns: &NameserviceInfo| {
-        ns.namenodes.iter().map(|node| of_namenode(ns, node, cluster.at_ms)).max()
+        let of_namenodes = ns.namenodes.iter().map(|node| of_namenode(ns, node, cluster.at_ms));
+        of_namenodes.chain(ns.may_be_in_transition.then_some(MAX_CONFIRMATION)).max()
     };
     cluster.nameservices.iter().filter_map(of_nameservice).max().unwrap_or_default()
 }
@@ -38,7 +39,14 @@ fn of_namenode(ns: &NameserviceInfo, node: &NameNodeInfo, now_ms: u64) -> Durati
     let may_be_joining = faults.absence.is_some()
         && node.is(NameNodeState::Standby)
         && node.health == Ok(Health::Healthy);
-    if is_stall_suspected || faults.is_checking {
+    // An observer that loads edits all the time is healthy, although it is always slightly behind.
+    let may_have_stopped = node.vitals.observer_lag.is_some_and(|lag| {
+        !lag.is_confirmed()
+            && u128::from(lag.tolerance_ms) < MAX_CONFIRMATION.as_millis()
+            && node.known_progress().idle_ms > Some(lag.tolerance_ms)
+    });
+    let may_have_pressure = node.vitals.pressure.is_some_and(|pressure| pressure.is_suspected);
+    if is_stall_suspected || faults.is_checking || may_have_stopped || may_have_pressure {
         MAX_CONFIRMATION
     } else if may_have_checkpointed {
         METRICS_DELAY

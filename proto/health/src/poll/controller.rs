@@ -143,6 +143,10 @@ impl ControllerPoller {
                 changed_keys,
                 host_faults,
                 finds_namenode_healthy,
+                supervision: last_report.as_ref().and_then(|last| last.supervision),
+                namenode_supervision: last_report
+                    .as_ref()
+                    .and_then(|last| last.namenode_supervision),
             },
             report,
             outdated_report,

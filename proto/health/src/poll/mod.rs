@@ -12,7 +12,9 @@ mod progress;
 mod role_probe;
 mod service_probe;
 mod tailing;
+mod transition;
 mod unsynced_edits;
+mod vitals;
 
 use std::time::Duration;
 

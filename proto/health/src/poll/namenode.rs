@@ -15,23 +15,37 @@ use hadoop_peers::file_system::FileSystemClient;
 use hadoop_peers::ha_service::{
     HA_PROTOCOL, NameNodeState, ServiceStatus, monitor_health, service_status,
 };
-use hadoop_peers::namenode::{NameNodeIdentity, NameNodePages, PolledPages};
+use hadoop_peers::namenode::{
+    MissingBlocks, NameNodeIdentity, NameNodePages, PolledPages, StartState, UserCalls,
+};
 use hadoop_peers::poll_error::of_call;
 use hadoop_peers::poller::{ClusterAccess, DenialCache, Reader};
 use hadoop_peers::reason;
 use hadoop_peers::refusal::retry_while_busy;
-use hadoop_peers::state::{PollError, PollErrorKind, Polled, Sources, record_poll};
+use hadoop_peers::state::{
+    PollError, PollErrorKind, Polled, Sources, error_kind, is_restricted, record_poll,
+};
+use hadoop_process::tools::time::now_ms;
 use parking_lot::Mutex;
 
 use super::controller::{ControllerPoller, PolledController};
 use super::role_probe::RoleProbe;
+use super::vitals::{self, VitalsWatch};
 use super::{ServiceProbe, facts, rpc_client};
 use crate::model::{
     Condition, ControllerReport, Health, LateRole, MIN_TOLERANCE_MS, NameNodeFacts, NameNodeInfo,
-    NameNodeProgress, OngoingFailover, Readiness, SafeMode, ServiceCheck, Stall,
+    NameNodeProgress, NameNodeSettings, OngoingFailover, Pressure, Readiness, SafeMode,
+    SafeModeCause, ServiceCheck, Stall,
 };
 
 const ZKFC_PORT: i32 = 8019;
+
+/// A new active NameNode counts the blocks of the last writes as missing until the DataNodes have
+/// sent their next heartbeats.
+const BLOCK_REPORT_TIMEOUT_MS: u64 = 30_000;
+
+/// The difference between two estimates of a process's start that the duration of a poll explains.
+const START_TOLERANCE_MS: u64 = 3000;
 
 const SLOW_REPLY_TIMEOUT: Duration = Duration::from_millis(Stall::SLOW_REPLY_TIMEOUT_MS);
 
@@ -85,11 +99,22 @@ pub(super) struct NameNodePoller {
     pages: NameNodePages,
     pub(super) controller: ControllerPoller,
     pub(super) denials: NameNodeDenials,
-    /// The NameNode's identity. It is read again after a poll in which the NameNode or its web
-    /// server did not respond, because the NameNode may have restarted.
-    identity: Mutex<Option<NameNodeIdentity>>,
+    /// The values that do not change while the NameNode runs.
+    process: Mutex<Option<KnownProcess>>,
+    /// The settings in the polling host's site files, which apply if the NameNode hides its own.
+    configured: NameNodeSettings,
+    client_port: u16,
+    vitals: VitalsWatch,
     /// The facts from an earlier poll. They are reused, because a list of DataNodes has megabytes.
     facts: Mutex<Option<NameNodeFacts>>,
+}
+
+#[derive(Clone)]
+struct KnownProcess {
+    /// The start of the process, by this host's clock.
+    started_ms: u64,
+    identity: NameNodeIdentity,
+    settings: Option<NameNodeSettings>,
 }
 
 #[derive(Default)]
@@ -115,6 +140,7 @@ impl NameNodePoller {
     pub(super) fn new(
         id: String,
         addresses: NameNodeAddresses,
+        conf: &Configuration,
         access: &ClusterAccess,
         reader: Reader,
     ) -> Self {
@@ -132,7 +158,10 @@ impl NameNodePoller {
             pages: NameNodePages::new(addresses.web_servers, timeout, &access.credentials),
             controller: ControllerPoller::new(addresses.controller, identity.clone(), reader),
             denials: NameNodeDenials::default(),
-            identity: Mutex::default(),
+            process: Mutex::default(),
+            configured: vitals::settings(conf),
+            client_port: addresses.client.port,
+            vitals: VitalsWatch::default(),
             facts: Mutex::default(),
             address: addresses.service,
         }
@@ -146,10 +175,21 @@ impl NameNodePoller {
         let name = format!("NameNode {}", self.id);
         let describe =
             |status: &Polled<Status>| status.clone().map(|(role, _)| format!("is {role}"));
-        let (status, health, web, controller) = tokio::join!(
+        let web = async {
+            let web = self.denials.pages.call(self.pages.poll()).await;
+            let process = self.process(web.as_ref().ok()).await;
+            let settings = process.as_ref().and_then(|it| it.settings).unwrap_or(self.configured);
+            let (pages, port, capacity) = (&self.pages, self.client_port, settings.queue_capacity);
+            let load = match &web {
+                Ok(web) => Some(self.vitals.sample(pages, port, capacity, web.uptime_ms).await),
+                Err(_) => None,
+            };
+            (web, process, settings, load)
+        };
+        let (status, health, (web, process, settings, load), controller) = tokio::join!(
             sources.responses.record(&self.address.host, &name, self.status(), describe),
             self.health(),
-            self.denials.pages.call(self.pages.poll()),
+            web,
             self.controller.poll(&self.id, controller_port, sources),
         );
         let report = controller.report.as_ref();
@@ -168,6 +208,7 @@ impl NameNodePoller {
                 .ok_or(error)
         });
         let is_up = info.role.is_ok();
+        self.add_start(&mut info, report, &web).await;
         let explanation = web.as_ref().ok().and_then(|pages| pages.safe_mode.clone());
         // If the NameNode is down, do not report its web server as a separate failure.
         let web = if is_up { web } else { Err(PollError::not_polled()) };
@@ -184,13 +225,70 @@ impl NameNodePoller {
         }
         self.record_role(&info, sources);
         let checkpoint_txid = web.as_ref().ok().and_then(|pages| pages.figures.checkpoint_txid);
-        info.progress = self.progress(web).await;
+        info.progress = self.progress(web, process.map(|process| process.identity)).await;
+        info.vitals.settings = Some(settings);
+        self.add_load(&mut info, load).await;
         info.controller = controller.info.clone();
         info.discount_replaced_directory();
         // The controller remembers a divergence that the journal no longer shows.
         info.has_diverged = info.controller.host_faults.has_diverged
             && (info.is(NameNodeState::Standby) || info.is(NameNodeState::Observer));
         PolledNameNode { info, controller, checkpoint_txid, synced_txid }
+    }
+
+    /// Finds out whether a NameNode that refuses connections is still loading its namespace.
+    async fn add_start(
+        &self,
+        info: &mut NameNodeInfo,
+        report: Option<&ControllerReport>,
+        web: &Polled<PolledPages>,
+    ) {
+        let state = match &info.role {
+            Ok(_) => StartState::Started,
+            _ if error_kind(&info.role) == Some(PollErrorKind::Refused) && !is_restricted(web) => {
+                self.pages.start_state().await
+            }
+            Err(_) => StartState::Unknown,
+        };
+        let (startup, observed) = self.vitals.observe_start(state);
+        let image_txid = report.and_then(|report| report.host_faults.image_txid());
+        let failed = report.and_then(|report| report.failed_starts).or(observed);
+        info.vitals.failed_starts = failed
+            .filter(|failed| state != StartState::Started && !failed.is_superseded_by(image_txid));
+        info.vitals.startup = startup;
+        if startup.is_some() {
+            (info.role, info.health) =
+                (Ok(NameNodeState::Initializing), Err(PollError::not_polled()));
+        }
+    }
+
+    async fn add_load(
+        &self,
+        info: &mut NameNodeInfo,
+        load: Option<(Pressure, Option<MissingBlocks>)>,
+    ) {
+        let Some((pressure, missing_blocks)) = load.filter(|_| info.vitals.startup.is_none())
+        else {
+            return;
+        };
+        info.vitals.pressure = Some(pressure);
+        let since_ms = info.known_progress().since_ms.unwrap_or(0);
+        let has_counted = info.is_active()
+            && now_ms().abs_diff(since_ms) >= BLOCK_REPORT_TIMEOUT_MS
+            && info.known_safe_mode().is_none_or(|mode| mode.cause != SafeModeCause::MissingBlocks);
+        info.vitals.missing_blocks = missing_blocks.filter(|_| has_counted);
+        if info.known_safe_mode().is_some_and(|mode| mode.lacking_blocks().is_some()) {
+            info.vitals.live_datanodes = self.pages.live_datanode_count().await;
+        }
+    }
+
+    pub(super) async fn top_calls(&self) -> Option<Vec<UserCalls>> {
+        self.pages.top_calls().await
+    }
+
+    /// Reads the time of the NameNode's last HA transition.
+    pub(super) async fn since_ms(&self) -> Option<u64> {
+        self.pages.figures().await.ok()?.since_ms
     }
 
     /// Finds out whether a NameNode that has not responded in time is merely slow.
@@ -219,7 +317,11 @@ impl NameNodePoller {
         *self.facts.lock() = None;
     }
 
-    async fn progress(&self, web: Polled<PolledPages>) -> Polled<NameNodeProgress> {
+    async fn progress(
+        &self,
+        web: Polled<PolledPages>,
+        identity: Option<NameNodeIdentity>,
+    ) -> Polled<NameNodeProgress> {
         let facts = async {
             let earlier = self.facts.lock().take();
             if web.is_ok() && self.reader == Reader::Tool {
@@ -235,8 +337,7 @@ impl NameNodePoller {
         };
         let is_idle = web.as_ref().is_ok_and(|pages| pages.idle_ms > Some(MIN_TOLERANCE_MS));
         let upgrade = async { is_idle && self.pages.may_be_upgrading().await };
-        let (identity, facts, may_be_upgrading) =
-            tokio::join!(self.identity(web.is_ok()), facts, upgrade);
+        let (facts, may_be_upgrading) = tokio::join!(facts, upgrade);
         let NameNodeIdentity { cluster_id, major_version } = identity.unwrap_or_default();
         let PolledPages { figures, block_pool_id, idle_ms, uptime_ms, .. } = web?;
         Ok(NameNodeProgress {
@@ -375,9 +476,8 @@ impl NameNodePoller {
             }
             _ => Err(PollError::not_polled()),
         };
-        if info.readiness.as_ref().is_err_and(PollError::is_restriction) {
+        if is_restricted(&info.readiness) && info.is(NameNodeState::Standby) {
             info.readiness = match &info.safe_mode {
-                _ if !info.is(NameNodeState::Standby) => Err(PollError::not_polled()),
                 Ok(None) => Ok(Readiness::Ready),
                 Ok(Some(safe_mode)) => Ok(Readiness::NotReady(
                     format!("The NameNode is in safemode. {}", safe_mode.explanation).into(),
@@ -387,14 +487,25 @@ impl NameNodePoller {
         }
     }
 
-    async fn identity(&self, has_web_server: bool) -> Option<NameNodeIdentity> {
-        let known = self.identity.lock().take().filter(|_| has_web_server);
-        let identity = match known {
-            None if has_web_server => self.pages.identity().await,
-            known => known,
+    /// Returns the values of the running process, and reads them again after a restart.
+    async fn process(&self, pages: Option<&PolledPages>) -> Option<KnownProcess> {
+        let started_ms = now_ms().saturating_sub(pages?.uptime_ms.unwrap_or(u64::MAX));
+        let is_same =
+            |known: &KnownProcess| known.started_ms.abs_diff(started_ms) < START_TOLERANCE_MS;
+        let known = self.process.lock().take().filter(is_same);
+        let process = match known {
+            Some(known) => KnownProcess { started_ms, ..known },
+            None => {
+                // The identity is missing until the NameNode has loaded its namespace.
+                let identity = self.pages.identity().await?;
+                KnownProcess {
+                    started_ms,
+                    identity,
+                    settings: vitals::running_settings(&self.pages).await,
+                }
+            }
         };
-        self.identity.lock().clone_from(&identity);
-        identity
+        Some(self.process.lock().insert(process).clone())
     }
 }
 

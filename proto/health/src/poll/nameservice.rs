@@ -1,6 +1,8 @@
 //! Polls the NameNodes, controllers and JournalNodes of one nameservice, and combines their
 //! responses.
 
+use std::collections::BTreeMap;
+
 use futures_util::FutureExt;
 use futures_util::future::join_all;
 use hadoop_conf::journal_nodes::SharedJournal;
@@ -8,6 +10,7 @@ use hadoop_conf::keys::{INTERNAL_NAMESERVICES, SHARED_EDITS_DIR};
 use hadoop_conf::nameservices::namenode_ids;
 use hadoop_conf::{Configuration, own_journal};
 use hadoop_peers::ha_service::NameNodeState;
+use hadoop_peers::namenode::UserCalls;
 use hadoop_peers::poll_error::of_call;
 use hadoop_peers::poller::{ClusterAccess, JournalPoller, PolledJournal, Reader};
 use hadoop_peers::state::{JournalInfo, PollError, Sources, Text};
@@ -17,10 +20,11 @@ use parking_lot::Mutex;
 use super::ControllerPoller;
 use super::namenode::{NameNodeAddresses, NameNodePoller, PolledNameNode};
 use super::tailing::tailing_policy;
+use super::transition::TransitionWatch;
 use super::unsynced_edits::{SyncPolicy, UnsyncedEditsWatch};
 use crate::model::{
-    ClusterInfo, EnsembleInfo, Fact, FencingTest, NameNodeInfo, NameserviceInfo, ServiceCheck,
-    Stall, TailingPolicy,
+    ClusterInfo, EnsembleInfo, Fact, FencingTest, NameNodeInfo, NameserviceInfo, ObserverLag,
+    ServiceCheck, Stall, TailingPolicy,
 };
 
 /// The maximum gap between two polls for an outage to count as continuous.
@@ -46,6 +50,10 @@ struct EarlierPolls {
     down_since_ms: Option<u64>,
     last_poll_ms: u64,
     had_unfinished_restore: bool,
+    transition: TransitionWatch,
+    /// For each observer that lacks committed transactions, its last transaction, and the time at
+    /// which a poll first found it there.
+    lagging_observers: BTreeMap<Text, (u64, u64)>,
 }
 
 impl NameservicePoller {
@@ -56,7 +64,7 @@ impl NameservicePoller {
         let ids = if ids.is_empty() { vec![None] } else { ids.into_iter().map(Some).collect() };
         let namenodes = ids.into_iter().filter_map(|id| {
             let addresses = NameNodeAddresses::from_conf(conf, name, id.as_deref())?;
-            Some(NameNodePoller::new(id.unwrap_or_default(), addresses, access, reader))
+            Some(NameNodePoller::new(id.unwrap_or_default(), addresses, conf, access, reader))
         });
         let journal = own_journal(conf, name).map_err(|error| Text::from(error.to_string()));
         let journal = journal.map(|uri| {
@@ -116,15 +124,20 @@ impl NameservicePoller {
         let journal =
             if configuration_error.is_some() { PolledJournal::default() } else { journal };
         let mut reports = polled.iter().filter_map(|one| one.controller.report.as_ref());
+        let namenodes: Vec<_> = polled.iter().map(|one| combine(one, &polled)).collect();
+        let with_writer = journal.clone().compare(active.is_some());
+        let may_be_in_transition = self.history.lock().transition.observe(&namenodes, &with_writer);
         let mut nameservice = NameserviceInfo {
             is_declared_internal: self.is_declared_internal,
             tailing: self.tailing,
-            namenodes: polled.iter().map(|one| combine(one, &polled)).collect(),
+            namenodes,
+            may_be_in_transition,
+            remembered_pause: reports.clone().find_map(|report| report.paused.clone()),
             failover: reports.find_map(|report| report.failover.clone()),
             journal: JournalInfo {
                 is_other_journal: configuration_error.is_some() && self.journal.is_ok(),
                 configuration_error,
-                ..journal.compare(active.is_some())
+                ..if may_be_in_transition { journal.compare(false) } else { with_writer }
             },
             ..NameserviceInfo::new(self.name.clone())
         };
@@ -135,8 +148,51 @@ impl NameservicePoller {
         self.check_divergence(&mut nameservice, active).await;
         self.add_refused_downloads(&mut nameservice).await;
         self.add_finalized_segments(&mut nameservice).await;
+        self.add_observer_lags(&mut nameservice);
+        if active.is_none() {
+            self.renew_transition_times(&mut nameservice).await;
+        }
         self.add_down_since(&mut nameservice, &polled);
         nameservice
+    }
+
+    /// Returns the most frequent recent users and calls of a NameNode. Only a command may call this
+    /// function, because no daemon may pass on users' names.
+    pub async fn top_calls(&self, namenode: &str) -> Option<Vec<UserCalls>> {
+        self.namenodes.iter().find(|one| one.id == namenode)?.top_calls().await
+    }
+
+    fn add_observer_lags(&self, nameservice: &mut NameserviceInfo) {
+        let committed = nameservice.journal.majority_txid().max(nameservice.journal.committed_txid);
+        let lagging = &mut self.history.lock().lagging_observers;
+        let earlier = std::mem::take(lagging);
+        for node in nameservice.namenodes.iter_mut().filter(|it| it.is(NameNodeState::Observer)) {
+            let settings = node.vitals.settings.filter(|settings| settings.tails_in_progress);
+            if let (Some(settings), Some(own_txid), Some(committed_txid)) =
+                (settings, node.known_progress().last_txid, committed)
+                && own_txid < committed_txid
+            {
+                let same = earlier.get(&node.id).filter(|(txid, _)| *txid == own_txid);
+                let since_ms = same.map_or_else(now_ms, |(_, since_ms)| *since_ms);
+                lagging.insert(node.id.clone(), (own_txid, since_ms));
+                let (duration_ms, tolerance_ms) =
+                    (now_ms().saturating_sub(since_ms), settings.observer_tolerance_ms());
+                node.vitals.observer_lag =
+                    Some(ObserverLag { own_txid, committed_txid, duration_ms, tolerance_ms });
+            }
+        }
+    }
+
+    /// A NameNode may have stepped down after its web server responded. The time of its earlier
+    /// transition would then pass for the start of the outage.
+    async fn renew_transition_times(&self, nameservice: &mut NameserviceInfo) {
+        let nodes = nameservice.namenodes.iter_mut().zip(&self.namenodes);
+        join_all(nodes.map(async |(node, poller)| {
+            if let Ok(progress) = &mut node.progress {
+                progress.since_ms = poller.since_ms().await;
+            }
+        }))
+        .await;
     }
 
     /// Returns the reason why this host's site files do not lead to the journal that is in use.
@@ -183,8 +239,11 @@ impl NameservicePoller {
             active.unsynced_edits =
                 observe(&journal.poll_for(Reader::Tool, &self.sources).await.compare(true));
         }
-        nameservice.has_unfinished_restore =
-            self.has_hold_files(&self.namenodes[index], active).await;
+        let found = self.has_hold_files(&self.namenodes[index], nameservice, index).await;
+        let mut history = self.history.lock();
+        history.had_unfinished_restore = found.unwrap_or(history.had_unfinished_restore);
+        nameservice.has_unfinished_restore = history.had_unfinished_restore;
+        nameservice.is_restore_ruled_out = found == Some(false);
     }
 
     /// Marks the standbys that have transactions beyond the end of the edit log.
@@ -280,29 +339,38 @@ impl NameservicePoller {
         let transitions = nameservice.namenodes.iter().map(|node| {
             node.known_progress().since_ms.filter(|_| !node.is(NameNodeState::Initializing))
         });
+        // HDFS may have been available until the last write or transition, although no poll saw that.
+        let last_sign_ms =
+            transitions.clone().flatten().max().max(nameservice.journal.last_write_ms());
         let all_standby_since_ms =
             transitions.collect::<Option<Vec<_>>>().and_then(|all| all.into_iter().max());
         let candidates = reported.map(|ms| now_ms.saturating_sub(ms)).chain(all_standby_since_ms);
         let earliest_ms = candidates.fold(first_poll_ms, u64::min);
-        nameservice.down_since_ms =
-            Some(earliest_ms.max(nameservice.journal.last_write_ms().unwrap_or(0)).min(now_ms));
+        nameservice.down_since_ms = Some(earliest_ms.max(last_sign_ms.unwrap_or(0)).min(now_ms));
     }
 
-    /// Whether the root directory contains hold files. A restored namespace starts in safe mode, so
-    /// a web page starts listing the root directory only once it has seen safe mode.
-    async fn has_hold_files(&self, active: &NameNodePoller, info: &NameNodeInfo) -> bool {
-        let had_files = self.history.lock().had_unfinished_restore;
-        let is_suspected =
-            had_files || self.reader == Reader::Tool || info.known_safe_mode().is_some();
-        if !is_suspected || info.service_check != Ok(ServiceCheck::Replied) {
-            return had_files;
+    /// Whether the root directory contains hold files; `None` if it was not listed. A restored
+    /// namespace starts in safe mode, so a web page lists the directory only if its advice depends on
+    /// a safe mode.
+    async fn has_hold_files(
+        &self,
+        active: &NameNodePoller,
+        nameservice: &NameserviceInfo,
+        index: usize,
+    ) -> Option<bool> {
+        let needs_answer = |node: &NameNodeInfo| {
+            node.known_safe_mode().is_some() || node.vitals.failed_starts.is_some()
+        };
+        let is_suspected = self.history.lock().had_unfinished_restore
+            || self.reader == Reader::Tool
+            || nameservice.namenodes.iter().any(needs_answer);
+        if !is_suspected || nameservice.namenodes[index].service_check != Ok(ServiceCheck::Replied)
+        {
+            return None;
         }
         let listing =
             async { active.file_system.hold_files().await.map_err(|error| of_call(&error)) };
-        let has_files =
-            active.denials.listing.call(listing).await.map_or(had_files, |files| !files.is_empty());
-        self.history.lock().had_unfinished_restore = has_files;
-        has_files
+        Some(!active.denials.listing.call(listing).await.ok()?.is_empty())
     }
 }
 

@@ -23,6 +23,7 @@ use super::hours::Hours;
 use super::implementation::Implementation;
 use super::parts::JournalPartFailures;
 use super::poll_error::{PollError, PollErrorKind, Polled, error_kind};
+use super::supervision::Supervision;
 use super::text::Text;
 
 /// The idle time after which a Hadoop JournalNode is assumed to have no writer. Even an idle
@@ -91,6 +92,8 @@ pub struct JournalNodeInfo {
     pub has_foreign_namespace: bool,
     /// Whether the node is `journalnode` or Hadoop's JournalNode.
     pub implementation: Option<Implementation>,
+    /// What has started the node. Only `journalnode` reports it.
+    pub supervision: Option<Supervision>,
     /// The node's last transaction.
     pub last_txid: Option<u64>,
     /// Whether `last_txid` is known to be advancing but comes from Hadoop's metrics, which are
@@ -201,6 +204,7 @@ impl Default for JournalNodeInfo {
             namespace_id: None,
             has_foreign_namespace: false,
             implementation: None,
+            supervision: None,
             last_txid: None,
             is_txid_cached: false,
             committed_txid: None,
@@ -488,6 +492,7 @@ pub fn set_aside_foreign_nodes(nodes: &mut [JournalNodeInfo]) {
             reason: Some(FOREIGN_NAMESPACE.into()),
             has_foreign_namespace: true,
             implementation: node.implementation,
+            supervision: node.supervision,
             restart: node.restart,
             ..JournalNodeInfo::default()
         };

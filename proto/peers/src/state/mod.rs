@@ -13,6 +13,7 @@ mod journal;
 mod parts;
 mod poll_error;
 mod sources;
+mod supervision;
 mod suspension;
 mod text;
 
@@ -36,5 +37,6 @@ pub use journal::{
 pub use parts::{FailedParts, JournalPartFailures, PartFailure};
 pub use poll_error::{PollError, PollErrorKind, Polled, error_kind, error_text, is_restricted};
 pub use sources::{SilentSource, Sources, record_poll};
+pub use supervision::Supervision;
 pub use suspension::Suspension;
 pub use text::{Text, list};

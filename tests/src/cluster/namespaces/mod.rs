@@ -225,6 +225,15 @@ impl UserHosts {
         Ok(())
     }
 
+    /// Starts a NameNode with JVM options that replace those of the tests.
+    pub fn start_namenode_on_jvm(&mut self, name: &str, options: &str) -> Result<()> {
+        let mut command = self.namenode(name, &[])?;
+        command.env("_JAVA_OPTIONS", options);
+        let daemon = self.spawn(name, "namenode", command)?;
+        self.namenodes.insert(name.to_owned(), daemon);
+        Ok(())
+    }
+
     /// Returns the NameNode's PID.
     pub fn namenode_pid(&self, name: &str) -> Result<Pid> {
         Ok(self.namenodes.get(name).context("not running")?.pid())

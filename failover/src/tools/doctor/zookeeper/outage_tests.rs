@@ -309,8 +309,11 @@ fn check_doctor(view: &NameserviceSnapshot) -> Result<(), String> {
     let mut rest = row.remedy.as_deref().unwrap_or_default();
     let mut added = String::new();
     for step in &verdict.steps {
-        for part in [&step.text].into_iter().chain(&step.command).chain(&step.host) {
-            let (before, after) = rest.split_once(&**part).ok_or_else(|| format!("{row:?}"))?;
+        let commands = step.placed_commands().into_iter().flat_map(|(place, command)| {
+            [command.to_string()].into_iter().chain(step.host.is_some().then_some(place))
+        });
+        for part in [step.text.to_string()].into_iter().chain(commands) {
+            let (before, after) = rest.split_once(&part).ok_or_else(|| format!("{row:?}"))?;
             added += before;
             rest = after;
         }

@@ -3,21 +3,18 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
+use hadoop_conf::keys::SAFE_MODE_THRESHOLD;
 use hadoop_ipc::client::ClientError;
 use hadoop_peers::file_system::{FileSystemClient, HOLD_FILE_PREFIX, roll_edits};
-use hadoop_peers::namenode::NameNodePages;
+use hadoop_peers::namenode::{MissingBlocks, NameNodePages};
 use hadoop_peers::reason;
 use hadoop_process::plural::counted;
 use hadoop_process::tools::shell::quote;
-use regex::Regex;
 
 use super::console::{Consent, say};
 use crate::archive::{Cluster, ClusterNameNode};
 
 const PAGE_TIMEOUT: Duration = Duration::from_secs(20);
-
-/// The text that every Hadoop version reports while safe mode is waiting for blocks.
-const BLOCK_COUNTS: &str = r"reported blocks (\d+) .*? of total blocks (\d+)";
 
 /// A NameNode that responded to the poll.
 struct RunningNameNode<'a> {
@@ -40,10 +37,11 @@ pub(crate) async fn run(cluster: &Cluster, consent: Consent, options: &str) -> R
         say(format_args!("No restore is in progress in {name}, so there is nothing to finish."));
         return Ok(());
     }
+    // Each block of a hold file is one byte long.
+    let hold_blocks = hold_files.iter().map(|file| file.bytes).sum();
+    let missing = active.missing_blocks(hold_blocks).await;
     if active.client.is_in_safe_mode().await.map_err(|error| active.failure(&error))? {
         problems.extend(check_timelines(&running, active, options).await?);
-        // Each block of a hold file is one byte long.
-        let hold_blocks = hold_files.iter().map(|file| file.bytes).sum();
         problems.extend(check_blocks(&running, active, hold_blocks, &cluster.uri()).await);
         problems.iter().for_each(say);
         ensure!(
@@ -77,7 +75,28 @@ pub(crate) async fn run(cluster: &Cluster, consent: Consent, options: &str) -> R
     let rolled = roll_edits(active.namenode.target(), cluster.to_namenodes.clone()).await;
     rolled.map_err(|error| active.failure(&error))?;
     say("The restore is finished.");
+    if let Some(missing) = missing.filter(|missing| missing.count > 0) {
+        report_missing(missing, active, &cluster.uri()).await;
+    }
     Ok(())
+}
+
+async fn report_missing(missing: MissingBlocks, active: &RunningNameNode<'_>, uri: &str) {
+    say(format_args!(
+        "No DataNode has reported {} of {}, so some files cannot be read. List them with `hdfs fsck \
+         {}/ -list-corruptfileblocks`.",
+        missing.count,
+        counted(missing.total, "block"),
+        quote(uri),
+    ));
+    let settings = active.pages.settings().await.unwrap_or_default();
+    let threshold =
+        settings.get(SAFE_MODE_THRESHOLD).and_then(|it| it.trim_end_matches('f').parse().ok());
+    if missing.keeps_safe_mode(threshold.unwrap_or(MissingBlocks::DEFAULT_THRESHOLD)) {
+        say(
+            "Until those files are deleted or their blocks return, a NameNode that starts stays in safe mode.",
+        );
+    }
 }
 
 /// Returns the NameNodes that respond, and an error message for each NameNode that does not.
@@ -173,12 +192,29 @@ async fn check_blocks(
 
 /// Returns the number of missing blocks and the total, excluding the blocks of hold files.
 fn block_counts(safe_mode_text: &str, hold_blocks: u64) -> Option<(u64, u64)> {
-    let (_, [reported, total]) = Regex::new(BLOCK_COUNTS).ok()?.captures(safe_mode_text)?.extract();
-    let total = total.parse::<u64>().ok()?.checked_sub(hold_blocks)?;
-    Some((total.saturating_sub(reported.parse().ok()?), total))
+    let all = MissingBlocks::from_safe_mode_text(safe_mode_text)
+        .filter(|all| all.total >= hold_blocks)?;
+    let MissingBlocks { count, total } = without_hold_blocks(all, hold_blocks);
+    Some((count, total))
+}
+
+fn without_hold_blocks(all: MissingBlocks, hold_blocks: u64) -> MissingBlocks {
+    let [count, total] = [all.count, all.total].map(|blocks| blocks.saturating_sub(hold_blocks));
+    MissingBlocks { count, total }
 }
 
 impl RunningNameNode<'_> {
+    /// Counts the missing blocks, without those of the hold files. In safe mode, only the message
+    /// has the count.
+    async fn missing_blocks(&self, hold_blocks: u64) -> Option<MissingBlocks> {
+        let text = self.pages.safe_mode_text().await.ok()?;
+        let all = match MissingBlocks::from_safe_mode_text(&text) {
+            Some(all) => all,
+            None => self.pages.missing_blocks().await?,
+        };
+        Some(without_hold_blocks(all, hold_blocks))
+    }
+
     async fn last_txid(&self) -> Result<u64, String> {
         let txid = self.pages.figures().await?.last_txid;
         txid.ok_or_else(|| format!("{} did not report a transaction ID", self.namenode.name))

@@ -6,14 +6,20 @@ use hadoop_peers::ha_service::NameNodeState;
 use hadoop_peers::state::{JournalQuorum, PartFailure, PollError, SyncState, is_restricted, list};
 
 use super::names::{advice, brief, step};
-use super::{Opinion, Situation, agreement, edit_log, steps, takeover, writes};
+use super::{
+    Opinion, Situation, agreement, blocks, checkpoints, edit_log, following, pressure, steps,
+    takeover, writes,
+};
 use crate::model::namenode::{Health, NameNodeInfo};
-use crate::model::verdict::{Level, Margin, Step};
+use crate::model::verdict::{Level, Margin, Step, Writes};
 use crate::model::zookeeper::ZooKeeperRole;
 
 pub(super) fn judge(situation: &Situation<'_>, active: &NameNodeInfo) -> Opinion {
     let (namenodes, obstacles) = takeover::of_namenodes(situation, active);
     let mut findings = Findings::default();
+    if situation.lacks_zookeeper_quorum() && writes::judge(situation) == Writes::Possible {
+        findings.warn("HDFS still serves reads and writes.");
+    }
     health(active, &mut findings);
     let is_automatic = !situation.ns.has_manual_failover();
     if is_automatic {
@@ -65,6 +71,7 @@ pub(super) fn judge(situation: &Situation<'_>, active: &NameNodeInfo) -> Opinion
         steps.push(difference.step);
     }
     steps.extend(datanodes(situation, active, &mut findings));
+    steps.extend(vitals(situation, active, &mut findings));
     steps.extend(failed_parts(situation, &mut findings));
     let is_broken = !steps.is_empty();
     steps.extend(steps::fencing_tests(situation, active));
@@ -147,6 +154,19 @@ fn failed_parts(situation: &Situation<'_>, findings: &mut Findings) -> Vec<Step>
         .collect()
 }
 
+/// Reports missing blocks, checkpoints that have stopped, stopped observers and pressure.
+fn vitals(situation: &Situation<'_>, active: &NameNodeInfo, findings: &mut Findings) -> Vec<Step> {
+    let nodes = &situation.ns.namenodes;
+    let found = blocks::finding(situation, active)
+        .into_iter()
+        .chain(checkpoints::finding(situation, active))
+        .chain(nodes.iter().filter_map(following::stopped_observer))
+        .chain(nodes.iter().flat_map(pressure::findings));
+    let (sentences, steps): (Vec<_>, Vec<_>) = found.unzip();
+    findings.warnings.extend(sentences);
+    steps
+}
+
 /// Only the tools read the list of DataNodes. Safe mode has its own step for them.
 fn datanodes(
     situation: &Situation<'_>,
@@ -161,7 +181,7 @@ fn datanodes(
         "Check that the DataNodes are running, and that no firewall keeps them from {}:",
         brief(&active.address)
     );
-    Some(step(text, situation.daemon_status("datanode"), Some("each DataNode host")))
+    Some(step(text, situation.datanode_status(), Some("each DataNode host")))
 }
 
 fn health(active: &NameNodeInfo, findings: &mut Findings) {

@@ -6,6 +6,7 @@ use hadoop_peers::ha_service::NameNodeState;
 
 use super::Situation;
 use super::names::{advice, brief, host, step};
+use super::steps::commands::{Daemon, Verb};
 use crate::model::namenode::{Fact, NameNodeInfo};
 use crate::model::verdict::Step;
 
@@ -36,7 +37,11 @@ pub(super) fn difference(situation: &Situation<'_>, node: &NameNodeInfo) -> Opti
         let text = format!("The NameNodes differ: {found}. Check {files}, and restart");
         let at = Some(host(&node.address));
         let step = match prevents_takeover {
-            true => step(format!("{text} {id}:"), situation.restart("namenode"), at),
+            true => step(
+                format!("{text} {id}:"),
+                situation.command(Daemon::NameNode(node), Verb::Restart),
+                at,
+            ),
             false => {
                 advice(format!("{text} the NameNode with the old or wrong value as a standby."))
             }

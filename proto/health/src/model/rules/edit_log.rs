@@ -1,20 +1,14 @@
 //! The steps for faults of the edit log as a whole, which no single server can repair.
 
-use std::time::Duration;
-
 use hadoop_peers::ha_service::NameNodeState;
 use hadoop_peers::state::{JournalNodeInfo, SyncState};
-use hadoop_process::tools::time::span;
 
 use super::names::{advice, brief, distinct, host, step};
+use super::steps::commands::{Daemon, Verb};
 use super::{Opinion, Situation, namespace};
 use crate::model::namenode::NameNodeInfo;
-use crate::model::tailing::CHECKPOINT_TIMEOUT_MS;
 use crate::model::verdict::Step;
 
-/// These limits are minimums, because a client's site files may lack the checkpoint settings.
-const OLD_CHECKPOINT_MS: u64 = 6 * 3_600_000;
-pub(super) const MAX_TXNS_SINCE_CHECKPOINT: u64 = 5_000_000;
 pub(super) const MAX_OBSERVER_LAG_TXNS: u64 = 1_000_000;
 
 /// Returns the steps for a journal that most JournalNodes lack.
@@ -84,7 +78,9 @@ pub(super) fn diverged(situation: &Situation<'_>, node: &NameNodeInfo) -> Option
          have missed a rollback. Stop it now, and then follow \"Repair a diverged standby\" in \
          docs/hdfs-upgrade.md:"
     );
-    let stop = || step(text, situation.daemon("stop", "namenode"), Some(host(&node.address)));
+    let stop = || {
+        step(text, situation.command(Daemon::NameNode(node), Verb::Stop), Some(host(&node.address)))
+    };
     is_diverged(situation, node).then(stop)
 }
 
@@ -108,41 +104,13 @@ pub(super) fn overrule_without_active(situation: &Situation<'_>, opinion: Opinio
              diverged standby\" in docs/hdfs-upgrade.md before you start it again:",
             id = brief(&node.id)
         );
-        step(text, situation.daemon("stop", "namenode"), Some(host(&node.address)))
+        step(text, situation.command(Daemon::NameNode(node), Verb::Stop), Some(host(&node.address)))
     };
     let lost = advice(
         "If there was no rollback, the journal is incomplete. Follow \"Recover from the loss of a \
          majority\" in docs/recovery.md.",
     );
     Opinion { steps: diverged.into_iter().map(stop).chain([lost]).collect(), ..opinion }
-}
-
-pub(super) fn checkpoint(situation: &Situation<'_>, active: &NameNodeInfo) -> Option<Step> {
-    let id = brief(&active.id);
-    let progress = active.known_progress();
-    let age = |at_ms| situation.cluster.at_ms.saturating_sub(at_ms);
-    let age_ms = progress.checkpoint_ms.map_or(0, age);
-    // A standby restarts its timer when it starts, and after a failover.
-    let uptimes = situation.ns.namenodes.iter().filter_map(|node| node.known_progress().uptime_ms);
-    let timer_ms = uptimes.chain(progress.since_ms.map(age)).fold(age_ms, u64::min);
-    // A standby that crashes in every checkpoint must not restart the timer for ever.
-    let timer_ms = timer_ms.max(age_ms / 3);
-    let policy = situation.ns.tailing;
-    let limit_ms = policy.checkpoint_period_ms.saturating_mul(2).max(OLD_CHECKPOINT_MS);
-    let max_txns = policy.checkpoint_txns.saturating_mul(5).max(MAX_TXNS_SINCE_CHECKPOINT);
-    let symptom = match progress.txns_since_checkpoint {
-        _ if timer_ms.saturating_sub(CHECKPOINT_TIMEOUT_MS) > limit_ms => {
-            format!("{id} has received no checkpoint for {}", span(Duration::from_millis(age_ms)))
-        }
-        Some(txns) if txns > max_txns => {
-            format!("{id} has written {txns} transactions since its last checkpoint")
-        }
-        _ => return None,
-    };
-    Some(advice(format!(
-        "{symptom}. The edit log keeps growing, and so does the time that a NameNode needs to \
-         start. Search the standby NameNode's log for StandbyCheckpointer."
-    )))
 }
 
 pub(super) fn lagging_observer(node: &NameNodeInfo) -> Option<Step> {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use hadoop_process::tools::time::span;
 
-use super::names::{advice, brief};
+use super::names::{advice, brief, host};
 use super::{Obstacle, Situation};
 use crate::model::namenode::NameNodeInfo;
 use crate::model::tailing::TailingDelay;
@@ -20,6 +20,24 @@ pub(super) fn obstacle(situation: &Situation<'_>, node: &NameNodeInfo) -> Option
         )),
         false => Obstacle::known(format!("{id} is not following the edit log")),
     })
+}
+
+/// Returns a sentence and a step for an observer that should read each edit within seconds.
+pub(super) fn stopped_observer(node: &NameNodeInfo) -> Option<(String, Step)> {
+    let lag = node.vitals.observer_lag.filter(|lag| lag.is_confirmed())?;
+    let (id, at) = (brief(&node.id), brief(host(&node.address)));
+    let text = format!(
+        "The observer {id} has been at transaction {} for at least {}, although transaction {} is \
+         committed. Search its log for EditLogTailer, and check that no firewall keeps {at} from \
+         the RPC and HTTP ports of the JournalNodes. Stopping {id} sends its readers to the other \
+         NameNodes.",
+        lag.own_txid,
+        span(Duration::from_millis(lag.duration_ms)),
+        lag.committed_txid,
+    );
+    let sentence =
+        format!("The observer {id} has stopped following the edit log, so its readers wait.");
+    Some((sentence, advice(text)))
 }
 
 /// Returns the step for a NameNode whose host shows no cause.

@@ -1,6 +1,7 @@
 //! The rules for faults that a controller has found on its NameNode's host.
 
-use super::names::{advice, brief, host, namenode, step};
+use super::names::{Commands, advice, brief, host, namenode, step};
+use super::steps::commands::{Daemon, Verb};
 use super::{HostFault, Situation, agreement, edit_log, namespace};
 use crate::model::host::StartObstacle;
 use crate::model::namenode::{Health, NameNodeInfo};
@@ -10,7 +11,7 @@ use hadoop_peers::ha_service::NameNodeState;
 use hadoop_peers::state::{AccessResult, JournalAccess, is_restricted, list};
 
 impl HostFault {
-    fn new(node: &NameNodeInfo, why: String, remedy: &str, command: impl Into<String>) -> Self {
+    fn new(node: &NameNodeInfo, why: String, remedy: &str, command: impl Into<Commands>) -> Self {
         let text = format!("{} cannot become active, because {why}. {remedy}:", brief(&node.id));
         let step = step(text, command, Some(host(&node.address)));
         Self { why, step, replaces_start: false }
@@ -36,9 +37,16 @@ fn storage(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<HostFault> 
                       from the active NameNode";
         let command = namespace::while_stopped(situation, node, "zkfc-rs bootstrap");
         // The copy waits until another NameNode runs.
-        let fault = match situation.ns.active() {
-            Some(_) => HostFault::new(node, why, remedy, command),
-            None => HostFault::new(node, why, "Check that the disk is mounted", "df -h"),
+        let fault = match (situation.ns.active(), command) {
+            (Some(_), Some(command)) => HostFault::new(node, why, remedy, command),
+            (Some(_), None) => {
+                let remedy = format!(
+                    "{remedy}. Stop the unit hdfs-ha-namenode, run this command as the NameNode's \
+                     user, and start the unit again"
+                );
+                HostFault::new(node, why, &remedy, "zkfc-rs bootstrap")
+            }
+            (None, _) => HostFault::new(node, why, "Check that the disk is mounted", "df -h"),
         };
         return Some(HostFault { replaces_start: true, ..fault });
     }
@@ -122,7 +130,12 @@ fn election(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<HostFault>
         && election.formatted != Some(false);
     let reason = faults.absence.as_ref().filter(|_| should_join)?;
     let why = format!("the controller for {id} is not in the election: {reason}");
-    Some(HostFault::new(node, why, "Check the controller's log", "journalctl -t zkfc-rs"))
+    Some(HostFault::new(
+        node,
+        why,
+        "Check the controller's log",
+        situation.command(Daemon::Controller(node), Verb::ShowLog),
+    ))
 }
 
 /// Returns the step for a fault that leaves a takeover possible, but slow or fragile.

@@ -21,7 +21,7 @@ pub(super) fn may_have_writer(ns: &NameserviceInfo) -> bool {
     };
     let may_write =
         |node: &NameNodeInfo| node.is_active() || ns.failover.is_none() && may_be_active(node);
-    ns.namenodes.is_empty() || ns.namenodes.iter().any(may_write)
+    ns.namenodes.is_empty() || !ns.may_be_in_transition && ns.namenodes.iter().any(may_write)
 }
 
 /// Whether an old active NameNode that has not been fenced yet may still be writing. It may be using
@@ -113,7 +113,19 @@ pub(super) fn of_zookeeper(zookeeper: &EnsembleInfo, was_read: bool) -> Margin {
     let running = zookeeper.servers.iter().filter(|server| is_running(&server.role)).count();
     let summary = if is_quorum_lost(zookeeper) { "No quorum" } else { UNKNOWN_FROM_HERE };
     let detail = format!("{running} of {} servers responding", zookeeper.servers.len());
-    Margin { spare: Some(-1), summary: summary.into(), detail: detail.into(), ..margin }
+    let is_stopped =
+        |role: &ZooKeeperRole| *role == ZooKeeperRole::Unreachable(PollErrorKind::Refused);
+    let stopped = count(zookeeper.servers.iter().filter(|server| is_stopped(&server.role)));
+    let working = (running as u64).min(margin.needed.saturating_sub(1));
+    let silent = total.saturating_sub(working + stopped);
+    Margin {
+        spare: Some(-1),
+        working,
+        silent,
+        summary: summary.into(),
+        detail: detail.into(),
+        ..margin
+    }
 }
 
 /// Whether no server is serving, and some response shows that the ensemble has no quorum.

@@ -4,6 +4,8 @@
 
 mod active;
 mod agreement;
+mod blocks;
+mod checkpoints;
 mod edit_log;
 mod following;
 mod foreign;
@@ -15,7 +17,10 @@ mod none_active;
 mod not_serving;
 mod outage_steps;
 mod prediction;
+mod pressure;
+mod safe_mode;
 mod silent_hosts;
+mod starting;
 mod steps;
 mod takeover;
 #[cfg(test)]
@@ -28,6 +33,7 @@ use hadoop_peers::state::{JournalQuorum, Text, list};
 use itertools::Itertools;
 
 use names::{argument, brief, host, step};
+use steps::commands::{Daemon, Verb};
 
 use super::election::Election;
 use super::namenode::NameNodeInfo;
@@ -83,6 +89,7 @@ fn judge(cluster: &ClusterInfo, ns: &NameserviceInfo) -> Judgement {
     let active: Vec<_> = ns.namenodes.iter().filter(|node| node.is_active()).collect();
     let opinion = match active.as_slice() {
         [] => edit_log::overrule_without_active(&situation, none_active::judge(&situation)),
+        several if ns.may_be_in_transition => none_active::in_transition(&situation, several),
         [one] => not_serving::overrule(&situation, one, active::judge(&situation, one)),
         several => several_active(&situation, several),
     };
@@ -212,12 +219,24 @@ struct Opinion {
 }
 
 impl Opinion {
+    /// Pressure on a NameNode that is or may be active explains a stall or a silence, so it comes
+    /// before the steps for those symptoms.
+    fn add_pressure(&mut self, situation: &Situation<'_>) {
+        for node in &situation.ns.namenodes {
+            let is_slow = node.role.is_err() || node.stall().is_some();
+            let position = if is_slow { 0 } else { self.steps.len() };
+            let steps = pressure::findings(node).into_iter().map(|(_, step)| step);
+            self.steps.splice(position..position, steps);
+        }
+    }
+
     fn verdict(mut self, situation: Situation<'_>) -> Verdict {
         if self.level == Some(Level::Trouble) {
             let unrelated = steps::unrelated_to_outage(&situation);
             self.steps.sort_by_key(|step| unrelated.contains(step));
         }
-        self.steps = self.steps.into_iter().unique().collect();
+        self.add_pressure(&situation);
+        self.steps = starting::warning(&situation).into_iter().chain(self.steps).unique().collect();
         silent_hosts::merge_steps(&situation, &mut self.steps);
         if self.level != Some(Level::Ok) && self.steps.is_empty() {
             self.steps.push(Step::fallback());
@@ -261,7 +280,7 @@ fn several_active(situation: &Situation<'_>, active: &[&NameNodeInfo]) -> Opinio
     };
     let stop = |node: &&NameNodeInfo| {
         let text = format!("Stop {}:", brief(&node.id));
-        step(text, situation.daemon("stop", "namenode"), Some(host(&node.address)))
+        step(text, situation.command(Daemon::NameNode(node), Verb::Stop), Some(host(&node.address)))
     };
     let steps = match holder {
         Some(holder) => active.iter().filter(|node| *node.id != *holder).map(stop).collect(),

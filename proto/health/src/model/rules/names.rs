@@ -3,7 +3,16 @@
 pub(super) use crate::model::short_names::{brief, distinct, host};
 
 use crate::model::nameservice::NameserviceInfo;
-use crate::model::verdict::Step;
+use crate::model::verdict::{CommandForm, Step};
+
+/// The forms of a command: one form, or one for each way in which a daemon may have been started.
+pub(super) struct Commands(pub(super) Vec<CommandForm>);
+
+impl<T: Into<String>> From<T> for Commands {
+    fn from(command: T) -> Self {
+        Self(vec![CommandForm { command: command.into().into(), ..CommandForm::default() }])
+    }
+}
 
 /// Extracts the NameNode ID from `nameservice/namenode` or `nameservice/namenode at host:port`.
 pub(super) fn namenode(id: &str) -> &str {
@@ -33,13 +42,15 @@ pub(super) fn advice(text: impl Into<String>) -> Step {
 /// Returns a step with a command, and the host to run it on.
 pub(super) fn step(
     text: impl Into<String>,
-    command: impl Into<String>,
+    command: impl Into<Commands>,
     host: Option<&str>,
 ) -> Step {
+    let Commands(forms) = command.into();
     Step {
         text: text.into().into(),
-        command: Some(command.into().into()),
+        command: forms.first().map(|form| form.command.clone()),
         host: host.filter(|host| !host.is_empty()).map(Into::into),
+        forms: if forms.len() > 1 { forms } else { Vec::new() },
     }
 }
 

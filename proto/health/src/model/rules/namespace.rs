@@ -1,10 +1,11 @@
 //! The rules for a NameNode whose namespace does not fit the journal. The remedy erases that
 //! namespace, so it is given only if another NameNode is known to have the right one.
 
-use hadoop_peers::state::{AccessResult, JournalNodeInfo, Text};
+use hadoop_peers::state::{AccessResult, JournalNodeInfo, Supervision, Text};
 use hadoop_process::tools::shell::quote;
 
 use super::names::{advice, brief, host, step};
+use super::steps::commands::{Daemon, Verb};
 use super::{HostFault, Situation};
 use crate::model::host::StartObstacle;
 use crate::model::namenode::NameNodeInfo;
@@ -105,11 +106,12 @@ fn copy(situation: &Situation<'_>, node: &NameNodeInfo, why: String) -> HostFaul
         .collect();
     let command = format!("{renames}hdfs namenode -bootstrapStandby -force");
     let command = while_stopped(situation, node, &command);
-    let step = match situation.ns.active() {
-        Some(_) if renames.is_empty() || command.chars().count() > Text::MAX_CHARS => {
+    let command = command.filter(|it| !renames.is_empty() && it.chars().count() <= Text::MAX_CHARS);
+    let step = match (situation.ns.active(), command) {
+        (Some(_), None) => {
             advice(format!("{why}. Follow \"Replace a NameNode's namespace\" in docs/recovery.md."))
         }
-        Some(active) => step(
+        (Some(active), Some(command)) => step(
             format!(
                 "{why}. Save its namespace, and replace it with that of {}:",
                 brief(&active.id)
@@ -117,19 +119,20 @@ fn copy(situation: &Situation<'_>, node: &NameNodeInfo, why: String) -> HostFaul
             command,
             Some(host(&node.address)),
         ),
-        None => step(format!("{why}. {WAIT_FOR_ACTIVE}"), "zkfc-rs status", None),
+        (None, _) => step(format!("{why}. {WAIT_FOR_ACTIVE}"), "zkfc-rs status", None),
     };
     HostFault { why, step, replaces_start: true }
 }
 
 /// Returns a command line that stops a NameNode if it runs, runs `command`, and starts the
-/// NameNode.
+/// NameNode. There is no such line for systemd, because `systemctl` and `command` need different users.
 pub(super) fn while_stopped(
     situation: &Situation<'_>,
     node: &NameNodeInfo,
     command: &str,
-) -> String {
-    let grouped = |verb| situation.grouped_daemon(verb, "namenode");
-    let stop = if node.is_stopped() { String::new() } else { grouped("stop") + " && " };
-    format!("{stop}{command} && {}", grouped("start"))
+) -> Option<String> {
+    let grouped = |verb| situation.grouped_script(verb, "namenode");
+    let stop = if node.is_stopped() { String::new() } else { grouped(Verb::Stop) + " && " };
+    let has_unit = Daemon::NameNode(node).supervision() == Some(Supervision::Systemd);
+    (!has_unit).then(|| format!("{stop}{command} && {}", grouped(Verb::Start)))
 }

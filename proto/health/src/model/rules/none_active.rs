@@ -5,7 +5,9 @@ use hadoop_peers::state::{PollError, PollErrorKind, Suspension, error_kind, is_r
 
 use super::margins::is_quorum_lost;
 use super::names::{advice, argument, brief, namenode, step};
-use super::{Opinion, Situation, host, not_serving, outage_steps, steps, takeover, writes};
+use super::{
+    Opinion, Situation, host, not_serving, outage_steps, starting, steps, takeover, writes,
+};
 use crate::model::election::OngoingFailover;
 use crate::model::namenode::{Condition, Health, NameNodeInfo};
 use crate::model::verdict::{Level, Margin, Step};
@@ -15,6 +17,10 @@ const FAILOVER_TIMEOUT_MS: u64 = 60_000;
 
 /// The threshold above which the duration of an ongoing transition to active is displayed.
 const SLOW_TRANSITION_MS: u64 = 3000;
+
+/// The time within which a planned failover passes the lock on, after the old active NameNode has
+/// stepped down.
+const HAND_OVER_TIMEOUT_MS: u64 = 5000;
 
 pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
     let nodes = &situation.ns.namenodes;
@@ -93,7 +99,57 @@ pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
         );
         return unconfirmed(situation, list(&names, "or"), why);
     }
-    down(situation, &silent, None)
+    stepped_down(situation).unwrap_or_else(|| down(situation, &silent, None))
+}
+
+/// Handles a poll that may have read the roles and the JournalNodes on both sides of a transition.
+pub(super) fn in_transition(situation: &Situation<'_>, active: &[&NameNodeInfo]) -> Opinion {
+    let names: Vec<_> = active.iter().map(|node| brief(&node.id)).collect();
+    let sentence = format!(
+        "{} reported the active state, but the other servers do not confirm that yet. This is \
+         normal during a transition.",
+        list(&names, "and")
+    );
+    changing(situation, "The active NameNode may be changing.", sentence, None)
+}
+
+/// Handles the moment of a planned failover in which no controller is taking over yet.
+fn stepped_down(situation: &Situation<'_>) -> Option<Opinion> {
+    let ns = situation.ns;
+    let is_recent = |node: &&NameNodeInfo| {
+        let since_ms = node.known_progress().since_ms;
+        since_ms.is_some_and(|at| situation.cluster.at_ms.abs_diff(at) < HAND_OVER_TIMEOUT_MS)
+    };
+    let old = not_serving::candidates(situation).find(is_recent)?;
+    let is_next =
+        |node: &NameNodeInfo| node.id != old.id && takeover::readiness(situation, node).is_none();
+    let can_take_over = situation.may_have_journal_quorum()
+        && !ns.has_manual_failover()
+        && situation.election().is_some_and(|election| election.paused.is_none())
+        && ns.namenodes.iter().all(|node| node.role.is_ok())
+        && not_serving::candidates(situation).any(is_next);
+    let sentence = format!("{} has just become standby.", brief(&old.id));
+    can_take_over.then(|| changing(situation, "No NameNode is active yet.", sentence, Some(-1)))
+}
+
+fn changing(
+    situation: &Situation<'_>,
+    headline: &str,
+    sentence: String,
+    spare: Option<i64>,
+) -> Opinion {
+    Opinion {
+        level: Some(Level::Warning),
+        headline: headline.to_owned(),
+        sentence,
+        namenodes: margin(situation, spare),
+        steps: vec![step(
+            "Wait for ten seconds, and check the status again:",
+            "zkfc-rs status",
+            None,
+        )],
+        ..Opinion::default()
+    }
 }
 
 /// Handles the case where the NameNodes are running, but this user is not allowed to read their HA
@@ -324,6 +380,12 @@ fn cause(
     }
     if let Some(holder) = situation.unreachable_holder().filter(|_| run.is_none()) {
         return describe_refusal(situation, holder);
+    }
+    let nodes = || situation.ns.namenodes.iter();
+    let starts: Vec<_> = nodes().filter_map(|node| starting::describe(situation, node)).collect();
+    if !starts.is_empty() && nodes().all(|node| node.is_stopped() || node.vitals.startup.is_some())
+    {
+        return format!("No NameNode has loaded its namespace: {}.", starts.join("; "));
     }
     let election = situation.election();
     let is_none_running = situation.ns.namenodes.iter().all(NameNodeInfo::is_stopped);

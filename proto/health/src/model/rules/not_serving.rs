@@ -7,7 +7,7 @@ use hadoop_peers::state::{is_restricted, list};
 use hadoop_process::tools::time::span;
 
 use super::names::{brief, host, step};
-use super::steps::leave_safe_mode;
+use super::steps::commands::{Daemon, Verb};
 use super::{Opinion, Situation};
 use crate::model::namenode::{NameNodeInfo, SafeMode, Stall, StallSign};
 use crate::model::verdict::{Level, Step};
@@ -54,10 +54,11 @@ fn in_safe_mode(
     safe_mode: &SafeMode,
     usual: Opinion,
 ) -> Opinion {
-    let mut steps = vec![leave_safe_mode(situation, active, safe_mode)];
+    let mut steps = super::safe_mode::steps(situation, active, safe_mode);
     // Omit only the steps that duplicate the command and the host of the first step.
     let first = (steps[0].command.clone(), steps[0].host.clone());
-    let is_new = |step: &Step| (&step.command, &step.host) != (&first.0, &first.1);
+    let is_new =
+        |step: &Step| first.0.is_none() || (&step.command, &step.host) != (&first.0, &first.1);
     steps.extend(usual.steps.into_iter().filter(is_new));
     Opinion {
         level: Some(Level::Trouble),
@@ -120,7 +121,8 @@ fn stalled(
         ),
     };
     let stop = format!("If {id} does not recover, stop it so that a standby can take over:");
-    let mut steps = vec![check, step(stop, situation.daemon("stop", "namenode"), at)];
+    let mut steps =
+        vec![check, step(stop, situation.command(Daemon::NameNode(active), Verb::Stop), at)];
     steps.extend(usual.steps);
     Opinion {
         level: Some(Level::Trouble),

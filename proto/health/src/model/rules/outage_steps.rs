@@ -6,6 +6,7 @@
 use hadoop_peers::ha_service::NameNodeState;
 
 use super::names::{advice, argument, brief, namenode, step};
+use super::steps::commands::{Daemon, Verb};
 use super::{Situation, edit_log, steps};
 use crate::model::election::OngoingFailover;
 use crate::model::namenode::NameNodeInfo;
@@ -90,7 +91,9 @@ pub(super) fn after_failed_fencing(
     }
     steps.push(if is_login_refused {
         let text = format!("Alternatively, make sure that {name} is not running:");
-        step(text, situation.daemon("stop", "namenode"), situation.host_of(old))
+        let unknown = NameNodeInfo::new(old.into(), "".into());
+        let stop = situation.command(Daemon::NameNode(target.unwrap_or(&unknown)), Verb::Stop);
+        step(text, stop, situation.host_of(old))
     } else {
         advice(format!("Power off {host} to make sure that it is down."))
     });
@@ -123,14 +126,14 @@ fn hung_controller(situation: &Situation<'_>, run: Option<&OngoingFailover>) -> 
             "Hadoop's ZKFC for {id} holds the lock, but has not promoted its NameNode. If its log \
              shows no progress for two minutes, restart it:"
         );
-        return Some(step(text, situation.restart("zkfc"), at));
+        return Some(step(text, situation.command(Daemon::Controller(holder), Verb::Restart), at));
     }
     let text = format!(
         "The controller for {id} has not finished fencing. If its log shows a fencing script that \
          hangs, kill the script:"
     );
     let is_fencing = run?.phases.fence_ms.is_none() && situation.ns.to_be_fenced.is_some();
-    is_fencing.then(|| step(text, "journalctl -t zkfc-rs", at))
+    is_fencing.then(|| step(text, situation.command(Daemon::Controller(holder), Verb::ShowLog), at))
 }
 
 /// Returns the last resort if only Hadoop's ZKFC can take over, which ignores `confirm-fenced`.

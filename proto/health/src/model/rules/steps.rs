@@ -1,6 +1,6 @@
 //! The repair steps that are suggested to an operator for each problem.
 
-mod commands;
+pub(super) mod commands;
 mod missing_journal;
 
 use std::time::Duration;
@@ -9,17 +9,18 @@ use hadoop_conf::keys::{HA_ZKFC_PORT, HA_ZOOKEEPER_QUORUM};
 use hadoop_conf::{is_majority_lost, majority};
 use hadoop_peers::ha_service::NameNodeState;
 use hadoop_peers::state::{
-    Implementation, JournalNodeInfo, JournalQuorum, PollErrorKind, Suspension, SyncState,
-    error_kind, list,
+    Implementation, JournalNodeInfo, JournalQuorum, PollErrorKind, Supervision, Suspension,
+    SyncState, error_kind, list,
 };
 use hadoop_process::tools::shell::quote;
 use hadoop_process::tools::size;
 use hadoop_process::tools::time::{span, utc};
 
+use self::commands::{Daemon, Verb};
 use super::names::{advice, argument, brief, distinct, host, step};
-use super::{Situation, edit_log, following, namespace, takeover};
+use super::{Situation, edit_log, following, namespace, safe_mode, starting, takeover};
 use crate::model::election::FencingTest;
-use crate::model::namenode::{Condition, Health, NameNodeInfo, Readiness, SafeMode, SafeModeCause};
+use crate::model::namenode::{Condition, Health, NameNodeInfo, Readiness};
 use crate::model::verdict::Step;
 use crate::model::zookeeper::ZooKeeperRole;
 
@@ -41,8 +42,9 @@ pub(super) fn repairs(situation: &Situation<'_>, active: &NameNodeInfo) -> Vec<S
     let mut nodes: Vec<_> = situation.ns.namenodes.iter().collect();
     nodes.sort_by_key(|node| !(node.is_active() && node.controller.is_down()));
     steps.extend(nodes.into_iter().flat_map(|node| namenode_and_host(situation, node)));
-    steps.extend(situation.ns.namenodes.iter().filter_map(outdated_controller));
-    steps.extend(edit_log::checkpoint(situation, active));
+    steps.extend(
+        situation.ns.namenodes.iter().filter_map(|node| outdated_controller(situation, node)),
+    );
     steps.extend(situation.ns.namenodes.iter().filter_map(edit_log::lagging_observer));
     // Resuming before the active NameNode's controller is running again would cause a failover.
     let resume = resume(situation);
@@ -66,7 +68,7 @@ pub(super) fn unrelated_to_outage(situation: &Situation<'_>) -> Vec<Step> {
     let nodes = &situation.ns.journal.nodes;
     let mut steps = Vec::from_iter(backup(situation));
     for (node, name) in nodes.iter().zip(distinct(nodes.iter().map(|node| &node.address))) {
-        steps.extend(damage(node, &name));
+        steps.extend(damage(situation, node, &name));
         if situation.journal_quorum == JournalQuorum::Present {
             steps.extend(disk(node, &name));
             steps.push(unresponsive_journalnode(situation, node, &name));
@@ -131,11 +133,15 @@ fn journalnodes(situation: &Situation<'_>, active: Option<&NameNodeInfo>) -> Vec
     if let Some(active) = active.filter(|_| !has_empty_majority) {
         steps.extend(excluded(situation, active, &names));
         let epoch = nodes.iter().filter_map(|node| node.promised_epoch).max();
-        steps
-            .extend(nodes.iter().zip(&names).filter_map(|(node, name)| lagging(node, name, epoch)));
+        steps.extend(
+            nodes
+                .iter()
+                .zip(&names)
+                .filter_map(|(node, name)| lagging(situation, node, name, epoch)),
+        );
     }
     steps.extend(nodes.iter().zip(&names).flat_map(|(node, name)| disk(node, name)));
-    steps.extend(nodes.iter().zip(&names).filter_map(|(node, name)| damage(node, name)));
+    steps.extend(nodes.iter().zip(&names).filter_map(|(node, name)| damage(situation, node, name)));
     steps
 }
 
@@ -151,7 +157,11 @@ fn excluded(situation: &Situation<'_>, active: &NameNodeInfo, names: &[String]) 
              mode:",
             brief(&active.id)
         );
-        return vec![step(text, situation.restart("namenode"), Some(host(&active.address)))];
+        return vec![step(
+            text,
+            situation.command(Daemon::NameNode(active), Verb::Restart),
+            Some(host(&active.address)),
+        )];
     }
     // No segment can start in safe mode, which has its own step.
     let nodes = journal.nodes.iter().zip(names).filter(|_| active.known_safe_mode().is_none());
@@ -163,7 +173,11 @@ fn excluded(situation: &Situation<'_>, active: &NameNodeInfo, names: &[String]) 
             "The active NameNode has excluded {name} from writes. An excluded JournalNode normally \
              rejoins within seconds. If {name} does not, check its log for the reason:"
         );
-        step(text, "journalctl -t journalnode", Some(host(&node.address)))
+        step(
+            text,
+            situation.command(Daemon::JournalNode(node), Verb::ShowLog),
+            Some(host(&node.address)),
+        )
     });
     let others: Vec<_> = others.into_iter().map(|(_, name)| name.clone()).collect();
     // A roll without a quorum would abort the NameNode.
@@ -181,7 +195,12 @@ fn excluded(situation: &Situation<'_>, active: &NameNodeInfo, names: &[String]) 
 }
 
 /// Returns the step for a lagging JournalNode, unless [`disk`] already reports a slow disk.
-fn lagging(node: &JournalNodeInfo, name: &str, newest_epoch: Option<u64>) -> Option<Step> {
+fn lagging(
+    situation: &Situation<'_>,
+    node: &JournalNodeInfo,
+    name: &str,
+    newest_epoch: Option<u64>,
+) -> Option<Step> {
     if !node.is(SyncState::Lagging) || node.sync_p99_micros >= Some(SLOW_MICROS) {
         return None;
     }
@@ -192,7 +211,7 @@ fn lagging(node: &JournalNodeInfo, name: &str, newest_epoch: Option<u64>) -> Opt
             "{name} has not accepted the epoch of the active NameNode. If its log shows no disk \
              error, check its network:"
         );
-        return Some(step(text, "journalctl -t journalnode", at));
+        return Some(step(text, situation.command(Daemon::JournalNode(node), Verb::ShowLog), at));
     }
     let text = format!("{name} is lagging behind the active NameNode. Check its network and disk:");
     Some(step(text, "iostat -x 1", at))
@@ -235,48 +254,42 @@ pub(super) fn check_kdc(situation: &Situation<'_>) -> Step {
 }
 
 fn unresponsive_journalnode(situation: &Situation<'_>, node: &JournalNodeInfo, name: &str) -> Step {
-    // The witness's last check may be older than a crash of the node.
-    let is_refused = error_kind(&node.state) == Some(PollErrorKind::Refused);
-    if let Some(witness) = situation.ns.journalnode_witness(&node.address).filter(|_| !is_refused) {
-        let witness = brief(&witness.id);
-        let by = brief(&situation.cluster.by);
-        return advice(format!(
-            "{name} responds to the host of {witness}, but not to {by}. Check that no firewall \
-             blocks {}.",
-            brief(&node.address)
-        ));
-    }
-    // A tool has never seen a node that is down, so it infers the program from the other nodes.
-    let mut nodes = [node].into_iter().chain(&situation.ns.journal.nodes);
-    let is_hadoop = nodes.find_map(|node| node.implementation) == Some(Implementation::Hadoop);
-    if is_refused {
-        let hadoop = situation.daemon("start", "journalnode");
-        let ours = "systemctl start journalnode".to_owned();
-        let (command, other) = match is_hadoop {
-            true => (hadoop, format!("journalnode, use `{ours}`")),
-            false => (ours, format!("Hadoop's JournalNode, use `{hadoop}`")),
-        };
+    let (address, at) = (brief(&node.address), Some(host(&node.address)));
+    let command = |verb| situation.command(Daemon::JournalNode(node), verb);
+    if error_kind(&node.state) == Some(PollErrorKind::Refused) {
         let text = format!(
             "{name} refuses connections. If its JournalNode is running, check that no firewall \
-             blocks {}. Otherwise, start it (if the host runs {other}):",
-            brief(&node.address)
+             blocks {address}. Otherwise, start it:"
         );
-        return step(text, command, Some(host(&node.address)));
+        return step(text, command(Verb::Start), at);
     }
-    let command = match is_hadoop {
-        true => situation.daemon_status("journalnode"),
-        false => "systemctl status journalnode".to_owned(),
-    };
-    let text = format!("{name} is not responding. Check whether the JournalNode is running:");
-    step(text, command, Some(host(&node.address)))
+    // The witness's last check may be older than a crash or a suspension of the node.
+    if let Some(witness) = situation.ns.journalnode_witness(&node.address) {
+        let text = format!(
+            "{name} is not responding to {}, although the host of {} has reached it recently. \
+             Check whether the JournalNode is running, and is not suspended (state T). If it runs \
+             normally, check that no firewall blocks {address}:",
+            brief(&situation.cluster.by),
+            brief(&witness.id),
+        );
+        return step(text, "ps -eo pid,stat,args | grep '[j]ournalnode'", at);
+    }
+    let text = format!(
+        "{name} is not responding. Check whether the JournalNode is running, and is not suspended:"
+    );
+    step(text, command(Verb::Status), at)
 }
 
-fn damage(node: &JournalNodeInfo, name: &str) -> Option<Step> {
+fn damage(situation: &Situation<'_>, node: &JournalNodeInfo, name: &str) -> Option<Step> {
     let text = format!(
         "{name} has a damaged segment. The JournalNode replaces it automatically if another node \
          has an intact copy. Otherwise, its log names the segment:"
     );
-    let step = step(text, "journalctl -t journalnode", Some(host(&node.address)));
+    let step = step(
+        text,
+        situation.command(Daemon::JournalNode(node), Verb::ShowLog),
+        Some(host(&node.address)),
+    );
     (node.state.is_ok() && node.damaged_segments > Some(0)).then_some(step)
 }
 
@@ -401,7 +414,8 @@ pub(super) fn namenode_and_host(
 ) -> impl Iterator<Item = Step> {
     let (repair, replaces_start) = super::host::steps(situation, node);
     let repair = repair.or_else(|| following::repair(situation, node));
-    repair.into_iter().chain(namenode(situation, node).filter(|_| !replaces_start))
+    let own = if replaces_start { Vec::new() } else { namenode(situation, node) };
+    repair.into_iter().chain(own)
 }
 
 /// Returns the step for a NameNode that responds to its controller, but not to the poller.
@@ -434,17 +448,12 @@ fn start_namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Step {
         brief(&node.address),
         situation.ns.active().map_or("", |_| caveat)
     );
-    step(text, situation.daemon("start", "namenode"), Some(host(&node.address)))
+    step(text, situation.command(Daemon::NameNode(node), Verb::Start), Some(host(&node.address)))
 }
 
 pub(super) fn start_controller(situation: &Situation<'_>, node: &NameNodeInfo) -> Step {
     let id = brief(&node.id);
     let at = Some(host(&node.address));
-    // If the controller has never responded, infer its implementation from the other controllers.
-    let others = situation.ns.namenodes.iter();
-    let mut controllers = [node].into_iter().chain(others).map(|node| &node.controller);
-    let known = controllers.find(|controller| controller.implementation.is_ok());
-    let is_hadoop = known.is_some_and(|controller| controller.is_hadoop());
     let port = format!("its port ({HA_ZKFC_PORT}, by default port 8019)");
     if takeover::may_controller_run(situation, node) {
         let state = match situation.holder() == Some(&*node.id) {
@@ -457,15 +466,11 @@ pub(super) fn start_controller(situation: &Situation<'_>, node: &NameNodeInfo) -
         );
         return step(text, "pgrep -af zkfc", at);
     }
-    let command = match is_hadoop {
-        true => situation.daemon("start", "zkfc"),
-        false => "systemctl start zkfc-rs".to_owned(),
-    };
     let text = format!(
         "The failover controller for {id} is not responding. If it is running, check that no \
          firewall blocks {port}. Otherwise, start the controller:"
     );
-    step(text, command, at)
+    step(text, situation.command(Daemon::Controller(node), Verb::Start), at)
 }
 
 /// Returns the step for a suspended NameNode. A self-fenced NameNode is left to its controller.
@@ -482,117 +487,61 @@ pub(super) fn end_suspension(node: &NameNodeInfo, suspension: &Suspension) -> St
     })
 }
 
-/// Returns the step for the first problem of a NameNode or its controller.
-fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
+/// Returns the steps for the first problem of a NameNode or its controller.
+fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Vec<Step> {
     let id = brief(&node.id);
-    let at = Some(host(&node.address));
     if let Some(Condition::Suspended(suspension)) = &node.condition {
-        return Some(end_suspension(node, suspension));
+        return vec![end_suspension(node, suspension)];
     }
     if error_kind(&node.role) == Some(PollErrorKind::LateTicket) {
-        return Some(check_kdc(situation));
+        return vec![check_kdc(situation)];
+    }
+    let lacks_controller = node.controller.is_down() && situation.ns.needs_controller(node);
+    let controller = lacks_controller.then(|| start_controller(situation, node));
+    let starting = starting::steps(situation, node);
+    if !starting.is_empty() {
+        return starting.into_iter().chain(controller).collect();
     }
     if node.role.as_ref().is_err_and(|error| error.is_fault()) {
-        return hidden(situation, node).or_else(|| Some(start_namenode(situation, node)));
-    }
-    if let Ok(Health::Unhealthy(why)) = &node.health {
-        if let Some(safe_mode) = node.known_safe_mode() {
-            return Some(leave_safe_mode(situation, node, safe_mode));
+        // A NameNode whose web server reports pressure is running.
+        if !super::pressure::findings(node).is_empty() {
+            return Vec::new();
         }
-        let text = format!("{id} is unhealthy: {}. Check its disks:", stated_reason(why));
-        return Some(step(text, "df -h", at));
+        return vec![hidden(situation, node).unwrap_or_else(|| start_namenode(situation, node))];
     }
-    if node.controller.is_down() && situation.ns.needs_controller(node) {
-        return Some(start_controller(situation, node));
+    let in_safe_mode =
+        || node.known_safe_mode().map(|mode| safe_mode::steps(situation, node, mode));
+    if let Ok(Health::Unhealthy(why)) = &node.health {
+        let text = format!("{id} is unhealthy: {}. Check its disks:", stated_reason(why));
+        return in_safe_mode()
+            .unwrap_or_else(|| vec![step(text, "df -h", Some(host(&node.address)))]);
     }
     match &node.readiness {
-        Ok(Readiness::NotReady(why)) if node.is(NameNodeState::Standby) => {
-            Some(match node.known_safe_mode() {
-                Some(safe_mode) => leave_safe_mode(situation, node, safe_mode),
-                None => {
-                    let text = format!(
-                        "{id} is not ready to become active: {}. Check the status again:",
-                        stated_reason(why)
-                    );
-                    step(text, "zkfc-rs status", None)
-                }
-            })
+        Ok(Readiness::NotReady(why)) if node.is(NameNodeState::Standby) && !lacks_controller => {
+            let why = stated_reason(why);
+            let text =
+                format!("{id} is not ready to become active: {why}. Check the status again:");
+            in_safe_mode().unwrap_or_else(|| vec![step(text, "zkfc-rs status", None)])
         }
-        _ => None,
-    }
-}
-
-/// Returns the step for leaving safe mode. The step never suggests a forced exit, which would lose
-/// blocks that have not been reported yet.
-pub(super) fn leave_safe_mode(
-    situation: &Situation<'_>,
-    node: &NameNodeInfo,
-    safe_mode: &SafeMode,
-) -> Step {
-    let id = brief(&node.id);
-    let at = Some(host(&node.address));
-    match safe_mode.cause {
-        SafeModeCause::Manual => {
-            let text = format!(
-                "An operator has put {id} into safe mode. When the maintenance is complete, run \
-                 the following command as the HDFS superuser:"
-            );
-            step(text, leave_command(situation, node), None)
-        }
-        SafeModeCause::LowDiskSpace => {
-            let text = format!(
-                "{id} is in safe mode because a disk is nearly full. Free up disk space, then \
-                 leave safe mode with `{}`:",
-                leave_command(situation, node)
-            );
-            step(text, "df -h", at)
-        }
-        SafeModeCause::MissingBlocks if node.has_just_started() => {
-            advice(format!("Wait for {id} to leave safe mode. It has just started."))
-        }
-        SafeModeCause::MissingBlocks => {
-            let text = format!(
-                "{id} will leave safe mode once the DataNodes have reported their blocks. If none \
-                 have after several minutes, check that they are running, and that no firewall \
-                 keeps them from {}:",
-                brief(&node.address)
-            );
-            step(text, situation.daemon_status("datanode"), Some("each DataNode host"))
-        }
-        SafeModeCause::Unknown => {
-            let text = format!(
-                "{id} is in safe mode. Check its web UI or its log for the reason. To confirm the \
-                 safe mode status, run:"
-            );
-            step(text, situation.dfsadmin("-safemode get"), None)
-        }
-    }
-}
-
-/// Returns the command that ends a NameNode's safe mode. Unless it names the NameNode, `dfsadmin`
-/// fails at the first NameNode that is down, and also ends a safe mode that has a different cause.
-fn leave_command(situation: &Situation<'_>, node: &NameNodeInfo) -> String {
-    let cause = |node: &NameNodeInfo| node.known_safe_mode().map(|safe_mode| safe_mode.cause);
-    let is_alike = |other: &NameNodeInfo| {
-        other.role.is_ok() && (cause(other).is_none() || cause(other) == cause(node))
-    };
-    match situation.ns.namenodes.iter().all(is_alike) && situation.may_have_journal_quorum() {
-        true => situation.dfsadmin("-safemode leave"),
-        false => format!(
-            "hdfs dfsadmin -fs {} -safemode leave",
-            quote(&format!("hdfs://{}", node.address))
-        ),
+        _ => Vec::from_iter(controller),
     }
 }
 
 /// Returns the step for a controller whose site files have changed since it started.
-fn outdated_controller(node: &NameNodeInfo) -> Option<Step> {
+fn outdated_controller(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
     let keys = &node.controller.changed_keys;
     let text = format!(
         "The controller for {} still uses the old value of {}.",
         brief(&node.id),
         keys.first()?
     );
+    let may_restart = Daemon::Controller(node).supervision() != Some(Supervision::Systemd);
+    let reload = match may_restart && node.is_active() {
+        true => {
+            "reload the controller. Hadoop's scripts restart it instead, which causes a failover"
+        }
+        false => "reload the controller",
+    };
     Some(
         match keys.iter().any(|key| {
             key.starts_with(HA_ZOOKEEPER_QUORUM) || key.starts_with("ha.zookeeper.parent")
@@ -603,8 +552,8 @@ fn outdated_controller(node: &NameNodeInfo) -> Option<Step> {
                  docs/reconfiguration.md."
             )),
             false => step(
-                format!("{text} When the change is complete, reload the controller:"),
-                "systemctl reload zkfc-rs",
+                format!("{text} When the change is complete, {reload}:"),
+                situation.command(Daemon::Controller(node), Verb::Reload),
                 Some(host(&node.address)),
             ),
         },

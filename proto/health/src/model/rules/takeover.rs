@@ -9,7 +9,7 @@ use hadoop_peers::state::{
 
 use super::margins::{self, summary};
 use super::names::{brief, host};
-use super::{Obstacle, Situation, edit_log, following};
+use super::{Obstacle, Situation, edit_log, following, starting};
 use crate::model::election::FencingVerdict;
 use crate::model::namenode::{Health, NameNodeInfo, Readiness, SelfFencing};
 use crate::model::prediction::Precondition;
@@ -274,6 +274,9 @@ pub(super) fn waits_for_self_fencing(active: &NameNodeInfo, other: &NameNodeInfo
 /// Returns the obstacle that keeps `node` from becoming active, apart from fencing.
 pub(super) fn readiness(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Obstacle> {
     let id = brief(&node.id);
+    if let Some(why) = starting::describe(situation, node) {
+        return Some(Obstacle::known(why));
+    }
     match &node.role {
         Err(error) if error.kind == PollErrorKind::LateTicket => {
             let by = brief(&situation.cluster.by);

@@ -18,6 +18,7 @@ pub(super) fn judge(situation: &Situation<'_>) -> Writes {
     let active: Vec<_> = nodes.iter().filter(|node| node.is_active()).collect();
     match (situation.journal_quorum, &active[..]) {
         (JournalQuorum::Lost, _) => Writes::Impossible,
+        _ if situation.ns.may_be_in_transition => Writes::Unknown,
         _ if writers.is_empty() && !nodes.is_empty() => Writes::Impossible,
         (JournalQuorum::Present, [one]) if is_serving(one) => Writes::Possible,
         _ => Writes::Unknown,

@@ -97,7 +97,8 @@ nsd1907: TROUBLE: No NameNode is active. Automatic failover is paused, so no sta
   1. ann@nn01 paused automatic failover at 2025-11-25 02:27:07Z. To resume automatic failover:
      on any host:  zkfc-rs resume
   2. nn1 refuses connections at nn01:8020. If it exits after a start, run `zkfc-rs bootstrap` on its host to find the reason. If it is not running, start it:
-     on nn01:  hdfs --daemon start namenode || hadoop-daemon.sh start namenode
+     on nn01, with Hadoop's scripts:  hdfs --daemon start namenode || hadoop-daemon.sh start namenode
+     on nn01, with systemd:  systemctl start hdfs-ha-namenode
 "
     a_full_disk_is_named_and_no_roll_advised "disk-full.json" "\
 nsd1907: WARNING: nn1 is active. Losing one more JournalNode would make HDFS unavailable.

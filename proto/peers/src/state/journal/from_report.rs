@@ -21,6 +21,7 @@ impl From<JournalReport> for JournalNodeInfo {
             damaged_segments: report.damaged_segments,
             damaged_first_txids: report.damaged_first_txids.unwrap_or_default(),
             failed_parts: report.failed_parts,
+            supervision: report.supervision,
             ..Self::from(node)
         }
     }

@@ -6,8 +6,8 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use super::state_key;
 use crate::state::{
-    Archive, Hours, JournalPartFailures, Polled, RestartReport, Standing, SyncState, Text,
-    full_disk,
+    Archive, Hours, JournalPartFailures, Polled, RestartReport, Standing, Supervision, SyncState,
+    Text, full_disk,
 };
 
 /// The state of a journal, as reported by one JournalNode. A new field must be optional, because
@@ -42,6 +42,9 @@ pub struct JournalReport {
     /// The parts of the node and of the archiver that do not work.
     #[serde(default)]
     pub failed_parts: JournalPartFailures,
+    /// What has started the node.
+    #[serde(default, deserialize_with = "known_value")]
+    pub supervision: Option<Supervision>,
 }
 
 impl JournalReport {

@@ -1,13 +1,18 @@
 //! Checks that the shipped alerts and the verdict agree.
 
 use hadoop_peers::ha_service::NameNodeState;
-use hadoop_peers::state::PollErrorKind::Silent;
+use hadoop_peers::namenode::{MissingBlocks, Startup};
+use hadoop_peers::state::PollErrorKind::{Refused, Silent};
 use hadoop_peers::state::{Archive, PartFailure, SyncState};
 
-use super::super::edit_log::{MAX_OBSERVER_LAG_TXNS, MAX_TXNS_SINCE_CHECKPOINT};
+use super::super::checkpoints::MAX_TXNS_SINCE_CHECKPOINT;
+use super::super::edit_log::MAX_OBSERVER_LAG_TXNS;
 use super::super::steps::OLD_BACKUP_MS;
 use super::{failed, healthy, judged};
-use crate::model::{Level, NameNodeProgress, NameserviceInfo, SafeMode, ServiceCheck, Verdict};
+use crate::model::{
+    FailedStarts, Level, NameNodeProgress, NameserviceInfo, ObserverLag, Pressure, SafeMode,
+    ServiceCheck, Verdict,
+};
 
 const ALERTS: &str = include_str!("../../../../../../docs/examples/prometheus/alerts.yaml");
 
@@ -52,6 +57,27 @@ fn provoke(alert: &str, ns: &mut NameserviceInfo) {
             (ns.namenodes[2].id, ns.namenodes[2].role) =
                 ("nn3".into(), Ok(NameNodeState::Observer));
             progress(ns, 2).lag_txns = Some(1_000_001);
+        }
+        "HdfsObserverStopped" => {
+            ns.namenodes.push(ns.namenodes[1].clone());
+            (ns.namenodes[2].id, ns.namenodes[2].role) =
+                ("nn3".into(), Ok(NameNodeState::Observer));
+            let lag =
+                ObserverLag { own_txid: 1, committed_txid: 2, duration_ms: 9, tolerance_ms: 9 };
+            ns.namenodes[2].vitals.observer_lag = Some(lag);
+        }
+        "HdfsNameNodeCannotStart" => {
+            ns.namenodes[1].role = failed(Refused);
+            ns.namenodes[1].vitals.failed_starts =
+                Some(FailedStarts { count: 2, furthest: Startup::default() });
+        }
+        "HdfsNameNodeUnderPressure" => {
+            ns.namenodes[1].vitals.pressure =
+                Some(Pressure { gc_percent: Some(25), ..Pressure::default() });
+        }
+        "HdfsBlocksMissing" => {
+            ns.namenodes[0].vitals.missing_blocks =
+                Some(MissingBlocks { count: 1, total: 1_000_000 });
         }
         "HdfsBackupOld" => {
             ns.journal.archive = Some(Archive { at_ms: now_ms - 900_001, ..Archive::default() });
@@ -134,11 +160,12 @@ fn rules_and_alerts_have_the_same_thresholds() {
 
 /// The inputs that only the tools poll, each with the file whose rule reads it. These rules raise
 /// no alert, because listing all segments at every scrape would load Hadoop's JournalNodes.
-const RULES_WITHOUT_ALERT: [&str; 5] = [
+const RULES_WITHOUT_ALERT: [&str; 6] = [
     "edit_log.rs: .first_txid(",
     "edit_log.rs: gap()",
     "namespace.rs: .first_txid(",
     "namespace.rs: gap()",
+    "starting.rs: gap()",
     "takeover.rs: gap()",
 ];
 

@@ -2,6 +2,7 @@
 //! tested in `overview::tests`.
 
 mod alerts;
+mod namenodes;
 mod outages;
 mod takeover;
 mod turned_off;

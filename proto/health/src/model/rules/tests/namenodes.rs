@@ -1,0 +1,144 @@
+//! Tests the advice for NameNodes that start, fail to start or lack blocks, and the form of commands.
+
+use hadoop_peers::namenode::{HeapUse, MissingBlocks, Startup, StartupPhase};
+use hadoop_peers::state::{Supervision, Text};
+use itertools::iproduct;
+
+use super::*;
+use crate::model::{FailedStarts, ObserverLag, Pressure, Readiness, Step};
+
+const LACKING: &str = "Safe mode is ON. The reported blocks 22 needs additional 17 blocks to reach \
+    the threshold 0.9990 of total blocks 40.";
+
+fn fail_starts(ns: &mut NameserviceInfo) {
+    let furthest =
+        Startup { phase: StartupPhase::ReplayingEdits, image_txid: Some(7), ..Startup::default() };
+    ns.namenodes[1].role = failed(Refused);
+    ns.namenodes[1].vitals.failed_starts = Some(FailedStarts { count: 3, furthest });
+    ns.namenodes[0].safe_mode = Ok(None);
+}
+
+fn lack_blocks(ns: &mut NameserviceInfo) {
+    for node in &mut ns.namenodes {
+        node.safe_mode = Ok(Some(SafeMode::from_explanation(LACKING)));
+        node.vitals.live_datanodes = Some(3);
+    }
+    ns.namenodes[1].readiness = Ok(Readiness::NotReady(LACKING.into()));
+}
+
+fn leaves_safe_mode(verdict: &Verdict) -> usize {
+    commands(verdict).iter().filter(|command| command.contains("-safemode leave")).count()
+}
+
+#[test]
+fn the_cure_for_a_bad_edit_needs_an_active_namenode_outside_safe_mode() {
+    let verdict = judged(fail_starts).verdict;
+    assert!(verdict.steps[0].text.starts_with("Do not stop or restart nn1."), "{verdict}");
+    assert!(commands(&verdict)[0].ends_with("hdfs://nn01:8020 -saveNamespace"), "{verdict}");
+    let obstacles: [fn(&mut NameserviceInfo); 3] = [
+        |ns| ns.namenodes[0].role = failed(Refused),
+        |ns| ns.namenodes[0].safe_mode = Ok(Some(SafeMode::from_explanation(LACKING))),
+        |ns| ns.is_restore_ruled_out = false,
+    ];
+    for obstacle in obstacles {
+        let verdict = judged(|ns| (fail_starts(ns), obstacle(ns)).1).verdict;
+        assert!(verdict.to_string().contains("3 starts of nn2"), "{verdict}");
+        assert!(!commands(&verdict).iter().any(|it| it.contains("dfsadmin")), "{verdict}");
+    }
+}
+
+#[test]
+fn an_exit_from_safe_mode_needs_datanodes_and_no_restore() {
+    let verdict = judged(lack_blocks).verdict;
+    assert!(verdict.steps[0].text.starts_with("nn1 lacks 18 of 40 blocks, and has heard from 3"));
+    assert_eq!(leaves_safe_mode(&verdict), 2, "{verdict}");
+    let obstacles: [fn(&mut NameserviceInfo); 4] = [
+        |ns| ns.is_restore_ruled_out = false,
+        |ns| (ns.is_restore_ruled_out, ns.has_unfinished_restore) = (false, true),
+        |ns| ns.namenodes.iter_mut().for_each(|node| node.vitals.live_datanodes = Some(0)),
+        |ns| ns.journal.nodes.iter_mut().for_each(|node| node.state = failed(Refused)),
+    ];
+    for obstacle in obstacles {
+        let verdict = judged(|ns| (lack_blocks(ns), obstacle(ns)).1).verdict;
+        assert_eq!(leaves_safe_mode(&verdict), 0, "{verdict}");
+    }
+}
+
+#[test]
+fn no_new_step_is_truncated_with_long_host_names() {
+    let states: [fn(&mut NameserviceInfo); 3] = [fail_starts, lack_blocks, |ns| {
+        let (heap, big) = (Some(HeapUse { used: 95 << 30, max: 100 << 30 }), u64::from(u32::MAX));
+        let vitals = &mut ns.namenodes[0].vitals;
+        vitals.pressure = Some(Pressure {
+            heap,
+            gc_percent: Some(90),
+            queue_length: Some(big),
+            is_suspected: false,
+        });
+        vitals.missing_blocks = Some(MissingBlocks { count: big, total: big });
+        vitals.observer_lag = Some(ObserverLag {
+            own_txid: big,
+            committed_txid: big,
+            duration_ms: big,
+            tolerance_ms: 0,
+        });
+        ns.namenodes[0].progress.as_mut().unwrap().txns_since_checkpoint = Some(big);
+    }];
+    for state in states {
+        let verdict = judged(|ns| {
+            for node in &mut ns.namenodes {
+                node.address = format!("{}.{}.example.com:8020", node.id, "a".repeat(40)).into();
+            }
+            state(ns);
+        });
+        let is_whole = |step: &Step| step.text.chars().count() < Text::MAX_CHARS;
+        assert!(verdict.verdict.steps.iter().all(is_whole), "{}", verdict.verdict);
+    }
+}
+
+#[test]
+fn a_command_fits_its_own_host_or_has_both_forms() {
+    let kinds = [None, Some(Supervision::Systemd), Some(Supervision::Scripts)];
+    for (own, other) in iproduct!(kinds, kinds) {
+        let verdict = judged(|ns| {
+            ns.namenodes[0].controller.supervision = other;
+            ns.namenodes[1].controller.supervision = own;
+            ns.namenodes[1].controller.listens = failed(Refused);
+        });
+        let text = verdict.verdict.to_string();
+        let shown = ["systemctl start zkfc-rs", "hdfs --daemon start zkfc", "nn02, with systemd:"]
+            .map(|it| text.contains(it));
+        assert_eq!(shown, [own != kinds[2], own != kinds[1], own.is_none()], "{text}");
+    }
+}
+
+#[test]
+fn a_poll_that_straddles_a_transition_advises_nothing_harmful() {
+    for second_role in [NameNodeState::Standby, NameNodeState::Active] {
+        let verdict = judged(|ns| {
+            ns.may_be_in_transition = true;
+            ns.namenodes[1].role = Ok(second_role);
+            ns.journal.nodes.iter_mut().for_each(|node| node.state = Ok(SyncState::Excluded));
+        });
+        let verdict = verdict.verdict;
+        assert_eq!((verdict.level, verdict.writes), (Some(Level::Warning), Writes::Unknown));
+        assert_eq!(commands(&verdict), ["zkfc-rs status"]);
+    }
+}
+
+#[test]
+fn without_zookeeper_only_the_stopped_servers_count_as_lost() {
+    let mut cluster = healthy();
+    cluster.zookeeper.servers.truncate(3);
+    let stopped = ZooKeeperRole::Unreachable(Refused);
+    let roles = [ZooKeeperRole::NotServing, stopped.clone(), stopped];
+    for (server, role) in cluster.zookeeper.servers.iter_mut().zip(roles) {
+        (server.role, server.error) = (role, Some("an error".into()));
+    }
+    cluster.zookeeper.voters_up = Some(0);
+    cluster.nameservices[0].election = failed(Silent);
+    cluster.nameservices[0].namenodes[0].safe_mode = Ok(None);
+    let verdict = cluster.judge().nameservices.swap_remove(0).verdict;
+    assert_eq!((verdict.margins.zookeeper.working, verdict.margins.zookeeper.silent), (1, 0));
+    assert!(verdict.sentence.starts_with("HDFS still serves reads and writes."), "{verdict}");
+}

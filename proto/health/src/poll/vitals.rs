@@ -1,0 +1,97 @@
+//! Reads from a NameNode's web server why the NameNode is starting, slow or short of blocks.
+
+use std::time::{Duration, Instant};
+
+use hadoop_conf::keys::{HA_TAIL_EDITS_IN_PROGRESS, SAFE_MODE_THRESHOLD};
+use hadoop_conf::{Configuration, Environment};
+use hadoop_peers::namenode::{MissingBlocks, NameNodePages, StartState, Startup};
+use hadoop_process::tools::time::now_ms;
+use parking_lot::Mutex;
+
+use super::tailing::tailing_policy;
+use crate::model::{
+    FULL_HEAP_PERCENT, FailedStarts, GcTime, LoadSample, NameNodeSettings, Pressure, PressureWatch,
+    StartWatch,
+};
+
+/// The time for which a sample is reused, however often the NameNode is polled.
+const SAMPLE_TTL: Duration = Duration::from_secs(5);
+
+const HANDLER_COUNT: &str = "dfs.namenode.handler.count";
+const QUEUE_SIZE_PER_HANDLER: &str = "ipc.server.handler.queue.size";
+
+/// The samples of one NameNode.
+#[derive(Default)]
+pub(super) struct VitalsWatch {
+    starts: Mutex<StartWatch>,
+    pressure: Mutex<PressureWatch>,
+    latest: Mutex<Option<(Instant, Pressure, Option<MissingBlocks>)>>,
+}
+
+impl VitalsWatch {
+    /// Records the state of the NameNode's start. Returns its progress, and its failed starts.
+    pub(super) fn observe_start(
+        &self,
+        state: StartState,
+    ) -> (Option<Startup>, Option<FailedStarts>) {
+        let mut starts = self.starts.lock();
+        starts.observe(state, now_ms());
+        if matches!(state, StartState::Stopped | StartState::Starting(_)) {
+            (*self.pressure.lock(), *self.latest.lock()) = Default::default();
+        }
+        let startup = if let StartState::Starting(startup) = state { Some(startup) } else { None };
+        (startup, starts.failed_starts())
+    }
+
+    /// Returns the pressure on the NameNode, and its missing blocks. `port` is its port for clients.
+    pub(super) async fn sample(
+        &self,
+        pages: &NameNodePages,
+        port: u16,
+        queue_capacity: u64,
+        uptime_ms: Option<u64>,
+    ) -> (Pressure, Option<MissingBlocks>) {
+        let latest = *self.latest.lock();
+        if let Some((_, pressure, blocks)) = latest.filter(|(at, ..)| at.elapsed() < SAMPLE_TTL) {
+            return (pressure, blocks);
+        }
+        let begun = Instant::now();
+        let (heap, paused_ms, queue_length, blocks) = tokio::join!(
+            pages.heap_use(FULL_HEAP_PERCENT),
+            pages.gc_paused_ms(),
+            pages.queue_length(port),
+            pages.missing_blocks(),
+        );
+        let gc =
+            paused_ms.zip(uptime_ms).map(|(paused_ms, uptime_ms)| GcTime { paused_ms, uptime_ms });
+        let sample = LoadSample { heap, gc, queue_length };
+        let pressure = self.pressure.lock().observe(sample, queue_capacity, now_ms());
+        *self.latest.lock() = Some((begun, pressure, blocks));
+        (pressure, blocks)
+    }
+}
+
+/// Reads the settings of the running process. The site files of the polling host may differ.
+pub(super) async fn running_settings(pages: &NameNodePages) -> Option<NameNodeSettings> {
+    let mut conf = Configuration::empty(Environment::empty());
+    for (key, value) in pages.settings().await.ok()? {
+        conf.set(&key, &value, "the NameNode's /conf");
+    }
+    Some(settings(&conf))
+}
+
+/// An invalid value counts as the default, because it also keeps the NameNode from starting.
+pub(super) fn settings(conf: &Configuration) -> NameNodeSettings {
+    let number = |key, default: u64| {
+        let value = conf.long_or(key, default.cast_signed());
+        value.ok().and_then(|value| u64::try_from(value).ok()).unwrap_or(default)
+    };
+    let threshold = conf.float(SAFE_MODE_THRESHOLD).map(|threshold| threshold as f32);
+    NameNodeSettings {
+        tailing: tailing_policy(conf),
+        tails_in_progress: conf.boolean_or(HA_TAIL_EDITS_IN_PROGRESS, false).unwrap_or(false),
+        safe_mode_threshold: threshold.unwrap_or(MissingBlocks::DEFAULT_THRESHOLD),
+        queue_capacity: number(HANDLER_COUNT, 10)
+            .saturating_mul(number(QUEUE_SIZE_PER_HANDLER, 100)),
+    }
+}
