@@ -44,6 +44,23 @@ function findOverflows() {
   return found;
 }
 
+/** Runs in the page. Returns the ordinary words that are split across lines. */
+function findBrokenWords() {
+  const found = [];
+  const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
+  while (texts.nextNode()) {
+    const { parentElement: parent, data } = texts.currentNode;
+    if (parent.closest('.hidden, .long, svg')) continue;
+    for (const { 0: word, index } of data.matchAll(/[A-Za-z]{2,}/g)) {
+      const range = document.createRange();
+      range.setStart(texts.currentNode, index);
+      range.setEnd(texts.currentNode, index + word.length);
+      if (word.length < 16 && new Set([...range.getClientRects()].map((box) => Math.round(box.top))).size > 1) found.push(word);
+    }
+  }
+  return found;
+}
+
 export class Harness {
   #problems = [];
   #count = 0;
@@ -91,6 +108,9 @@ export class Harness {
       this.check(name, wide <= 0, `it is ${wide} pixels wider than its window`);
       const overflows = await page.evaluate(findOverflows);
       this.check(name, overflows.length === 0, `text overflows: ${JSON.stringify(overflows.slice(0, 5))}`);
+      // At twice its size, a long word may be wider than a phone.
+      const broken = title === 'phone-text-200' ? [] : await page.evaluate(findBrokenWords);
+      this.check(name, broken.length === 0, `words break in the middle: ${broken.slice(0, 5)}`);
       await page.screenshot({ path: join(this.folder, `${name}.png`), fullPage: true });
       if (!isAudited) continue;
       const { violations } = await page.evaluate(() => window.axe.run({ resultTypes: ['violations'] }));

@@ -139,6 +139,16 @@ async function focus(harness, name, pages) {
   harness.check(name, await hasFocus('.verdict'), 'the focus does not move to the verdict when its step disappears');
 }
 
+async function copied(harness, name, pages) {
+  const { page, refresh, advanceUntil } = await openHealthy(harness, name, pages);
+  await refresh((ns) => { ns.verdict.steps = [STEP, { ...STEP, host: 'nn01' }]; });
+  const marks = async () => (await page.locator('[data-copy]').allInnerTexts()).map((text) => text.startsWith('Copied')).join();
+  await page.clock.pauseAt(await page.evaluate(() => Date.now() + 1000));
+  await page.locator('[data-copy]').last().click();
+  harness.check(name, (await marks()) === 'false,true', `of two steps with one command, these are marked: ${await marks()}`);
+  harness.check(name, await advanceUntil(async () => (await marks()) === 'false,false'), 'the mark stays');
+}
+
 export const REFRESH_CHECKS = {
-  'stop-refreshing': stopRefreshing, 'stop-while-stale': stopWhileStale, 'hidden-tab': hiddenTab, 'unreadable-data': unreadableData, focus,
+  'stop-refreshing': stopRefreshing, 'stop-while-stale': stopWhileStale, 'hidden-tab': hiddenTab, 'unreadable-data': unreadableData, focus, copied,
 };

@@ -78,7 +78,7 @@ async function silence(address) {
   await page.route('**/overview.json', (route) => route.abort());
   await page.clock.runFor(15000);
   const headline = await page.locator('.verdict h1').innerText();
-  check('silent-server', headline.includes('No update from nn01 since'), `of a silent server it says ${headline}`);
+  check('silent-server', headline.includes('This page has not been updated since'), `of a silent server it says ${headline}`);
   await inspect(page, 'silent-server');
   await page.unroute('**/overview.json');
   await page.clock.runFor(3000);

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
@@ -17,6 +17,8 @@ const FAULTS = [
   [{ FreeSpaceBytes: 0 }, 'disk full'],
   [{ FailedSegments: 2 }, '2 failed segments'],
   [{ DamagedSegments: 1 }, '1 damaged segment'],
+  [{ Standing: 'out-of-step' }, 'excluded by the writer'],
+  [{ Standing: 'awaiting-writer' }, 'waiting for the writer'],
 ];
 
 /** Starts a JournalNode with the journals ns1 and ns2 in `directory`. */
@@ -64,13 +66,17 @@ async function checkPage({ check, open, inspect }, child, address) {
 
   const faulty = await open(NAME, page.url(), {
     ...options,
-    prepare: (tab) => tab.route('**/jmx?qry=*Journal-*', async (route) => {
+    prepare: (tab) => tab.route('**/jmx?qry=*Journal{-*,NodeInfo}', async (route) => {
+      if (route.request().url().endsWith('NodeInfo')) return route.fulfill({ json: { beans: [{ ...info, HostAndPort: '0.0.0.0:8485' }] } });
       const [bean] = (await (await route.fetch()).json()).beans;
-      await route.fulfill({ json: { beans: FAULTS.map(([fault], i) => ({ ...bean, ...fault, modelerType: `Journal-<b>${i}` })) } });
+      check(NAME, bean.Standing === 'idle', `the page's request gets the standing ${bean.Standing}`);
+      return route.fulfill({ json: { beans: FAULTS.map(([fault], i) => ({ ...bean, ...fault, modelerType: `Journal-<b>${i}` })) } });
     }),
   });
   const shown = await faulty.locator('#journals .trouble [data-label="State"]').allInnerTexts();
   check(NAME, shown.join() === FAULTS.map(([, word]) => word).join(), `the faults are shown as ${shown}`);
+  const heading = await faulty.locator('h1').innerText();
+  check(NAME, heading === `JournalNode ${hostname()}:8485`, `a node that listens on all addresses is headed ${heading}`);
   check(NAME, (await faulty.locator('#journals b').count()) === 0, 'a name has become markup');
   await inspect(faulty, `${NAME}-faults`);
   await faulty.unrouteAll({ behavior: 'ignoreErrors' });

@@ -59,9 +59,27 @@ export const VARIANTS = {
     },
     texts: {
       '.is-trouble .outage': [/^HDFS has been rejecting writes for at least 4 min 12 s\.$/],
-      '.steps li': [/^Check with `hdfs dfsadmin -safemode get`, then/],
+      '.steps li': [/^Check with hdfs dfsadmin -safemode get, then/], '.steps li > code': [/^hdfs dfsadmin -safemode get$/],
       [health(1)]: [/^\s*in safe mode\s+writes are rejected$/], [health(2)]: [/^healthy/],
     },
+  },
+  'namenode-troubles': {
+    patch(ns) {
+      const forms = [{ label: 'with systemd', command: 'systemctl start zkfc-rs' }, { label: "with Hadoop's scripts", command: 'hadoop-daemon.sh start zkfc' }];
+      Object.assign(ns.verdict, { level: 'warning', steps: [{ text: 'Start the controller:', command: forms[0].command, host: 'nn02', forms }] });
+      Object.assign(ns.namenodes[0], { missing_blocks: 18, pressure: ['heap', 'rpc-queue'] });
+      Object.assign(ns.namenodes[1], { state: 'initializing', healthy: null, ready: null, startup: 'replaying edits: 25% done (500 of 2000 transactions)' });
+    },
+    texts: {
+      [health(1)]: [/blocks are missing\s+18 without a replica\s+short of heap\s+RPC queue full/],
+      [cell('NameNodes', 2, 'Role')]: [/starting\s+replaying edits: 25% done/],
+      '.steps li': [/on nn02, with systemd\s+systemctl start zkfc-rs[^]*on nn02, with Hadoop's scripts\s+hadoop-daemon.sh start zkfc/],
+    },
+    counts: { [NO_PROBLEM_FOUND]: 0 },
+  },
+  'pause-without-zookeeper': {
+    patch(ns, data) { Object.assign(ns, { election: null, paused: { by: 'ann@nn01', at_ms: data.at_ms, why: 'new `disks`' } }); },
+    texts: { '.pause': [/Paused by ann@nn01[^]*Reason: new `disks`/] },
   },
   'stalled-without-steps': {
     patch(ns, data) {

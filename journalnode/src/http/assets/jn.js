@@ -6,7 +6,10 @@ const REQUEST_TIMEOUT_MS = 5000;
 const STALL_THRESHOLD_MS = 5000;
 const INFO = 'Hadoop:service=JournalNode,name=JournalNodeInfo';
 const JOURNALS = 'Hadoop:service=JournalNode,name=Journal-*';
+const JVM = 'Hadoop:service=JournalNode,name=JvmMetrics';
 const UNKNOWN = 'unknown';
+// The values of the attribute Standing with which a journal does not receive the writer's edits.
+const STANDINGS = { 'out-of-step': 'excluded by the writer', 'awaiting-writer': 'waiting for the writer' };
 
 const byId = (id) => document.getElementById(id);
 const time = (ms) => `${new Date(ms).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
@@ -15,7 +18,8 @@ const number = (value) => (value >= 0 ? value : UNKNOWN);
 const segments = (count, kind) => count > 0 && `${count} ${kind} segment${count === 1 ? '' : 's'}`;
 
 async function beans(pattern) {
-  const response = await fetch('/jmx?qry=' + encodeURIComponent(pattern), { signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
+  const response = await fetch('/jmx?qry=' + encodeURIComponent(pattern),
+    { headers: { Prefer: 'text-attributes' }, signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
   if (!response.ok) throw new Error('the JournalNode responded with HTTP status ' + response.status);
   return (await response.json()).beans;
 }
@@ -24,7 +28,8 @@ function faultOf(bean) {
   if (bean.OutOfService) return 'out of service';
   if (bean.StalledMillis > STALL_THRESHOLD_MS) return `disk stalled for ${Math.floor(bean.StalledMillis / 1000)} s`;
   if (bean.FreeSpaceBytes >= 0 && bean.FreeSpaceBytes < bean.FreeSpaceReserveBytes) return 'disk full';
-  return segments(bean.FailedSegments, 'failed') || segments(bean.DamagedSegments, 'damaged');
+  return segments(bean.FailedSegments, 'failed') || segments(bean.DamagedSegments, 'damaged')
+    || (bean.LastPromisedEpoch >= 0 && STANDINGS[bean.Standing]);
 }
 
 // A journal has no bean until the first request for it loads it.
@@ -41,8 +46,8 @@ function showJournal(id, bean) {
   });
 }
 
-function showNode(info, journals) {
-  byId('host').textContent = info.HostAndPort;
+function showNode(info, journals, jvm) {
+  byId('host').textContent = info.HostAndPort.replace(/^(0\.0\.0\.0|\[::\])(?=:)/, () => jvm?.['tag.Hostname'] ?? location.hostname);
   byId('version').textContent = info.Version;
   byId('started').textContent = time(info.JNStartedTimeInMillis);
   byId('clusters').textContent = info.ClusterIds.join(', ') || UNKNOWN;
@@ -65,9 +70,9 @@ function showFailure(reason) {
 
 async function refresh() {
   try {
-    const [[info], journals] = await Promise.all([beans(INFO), beans(JOURNALS)]);
+    const [[info], journals, [jvm]] = await Promise.all([beans(INFO), beans(JOURNALS), beans(JVM)]);
     if (!info) throw new Error('the JournalNode sent no data');
-    showNode(info, journals);
+    showNode(info, journals, jvm);
     showFailure(null);
   } catch (error) {
     const reasons = { TimeoutError: `the JournalNode did not respond within ${REQUEST_TIMEOUT_MS / 1000} s`, TypeError: 'the JournalNode is not responding' };

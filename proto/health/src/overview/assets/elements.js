@@ -9,7 +9,13 @@ function build(node, attributes, children) {
   node.append(...children.flat(9).filter(isShown));
   return node;
 }
-const h = (tag, attributes, ...children) => build(document.createElement(tag), attributes, children);
+// Ordinary words stay whole. Only a longer word, such as a host name or a path, may break anywhere.
+const LONG_WORD = /(\S{16,})/;
+function breakable(child) {
+  if (typeof child !== 'string') return child;
+  return child.split(LONG_WORD).map((part, i) => (i % 2 ? build(document.createElement('span'), { class: 'long' }, [part]) : part));
+}
+const h = (tag, attributes, ...children) => build(document.createElement(tag), attributes, children.flat(9).map(breakable));
 const s = (tag, attributes, ...children) =>
   build(document.createElementNS('http://www.w3.org/2000/svg', tag), attributes, children);
 
@@ -43,6 +49,8 @@ const dim = (...children) => h('span', { class: 'dim' }, children);
 const hidden = (...children) => h('span', { class: 'hidden' }, children);
 const small = (...children) => h('small', null, children);
 const bold = (...children) => h('b', null, children);
+// The daemons' own texts mark commands with backticks. Never use this function for a user's text.
+const prose = (text) => text.split(/`([^`]+)`/).map((part, i) => (i % 2 ? h('code', null, part) : part));
 
 // Each level has a shape and a word, so that no information depends on colour alone.
 const CIRCLE = 'M8 0a8 8 0 0 1 0 16A8 8 0 0 1 8 0z';

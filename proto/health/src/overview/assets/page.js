@@ -6,6 +6,7 @@ const REQUEST_TIMEOUT_MS = 5000;
 // Older data is marked as stale. Ages are measured by the server's clock and, since the last response,
 // by the browser's monotonic clock.
 const DATA_TTL_MS = 10000;
+const COPIED_TTL_MS = 2000;
 
 // `hover` and `chosen` are times in the charts: the position of the pointer and the position of the slider.
 const state = { data: null, got: 0, error: null, isPaused: false, copied: null, hover: null, chosen: null };
@@ -63,8 +64,9 @@ function staleReason(age) {
 }
 
 // An operator may stop the refresh in order to read the steps, so a stopped page keeps them.
+// The headline names no host, because the host in `data.by` may be healthy while the page's own server is down.
 const staleVerdict = (data, last, note) => ({
-  look: 'unknown', headline: `No update from ${brief(data.by)} since ${clock(data.at_ms)}.`,
+  look: 'unknown', headline: `This page has not been updated since ${clock(data.at_ms)}.`,
   sentence: `Last known state: ${last.headline} ${last.sentence}`, note, steps: state.error && !state.isPaused ? [elsewhere] : last.steps,
 });
 
@@ -78,7 +80,7 @@ function tabs(nameservices, chosen, isStale) {
 }
 
 function announce({ look, headline, sentence }, nameservice) {
-  const text = `${MARKS[look].word}: ${headline} ${sentence}`;
+  const text = `${MARKS[look].word}: ${headline} ${sentence.replaceAll('`', '')}`;
   // A screen reader repeats the text whenever it is set, even if it has not changed.
   if (byId('said').textContent !== text) byId('said').textContent = text;
   document.title = `${{ ok: '✓', warning: '▲', trouble: '✕', busy: '…', unknown: '?' }[look]} ${nameservice}: ${headline}`;
@@ -112,7 +114,7 @@ function draw() {
   const shown = isStale ? staleVerdict(data, current, reason) : current;
   const placeholder = h('div');
   const main = h('main', { id: 'main', class: isStale && 'stale' }, tabs(data.nameservices, ns, isStale), placeholder,
-    pause(ns?.election?.paused), unchecked([...ns?.unchecked ?? [], ...data.notes ?? []]), ns && details(data, ns));
+    pause(ns?.election?.paused ?? ns?.paused), unchecked([...ns?.unchecked ?? [], ...data.notes ?? []]), ns && details(data, ns));
   placeholder.replaceWith(verdict(shown, shown.look === 'ok' && !showsFault(main)));
   const title = ns?.nameservice ?? 'HDFS';
   announce(shown, title);
@@ -144,7 +146,7 @@ async function load() {
     if (data.at_ms === state.data?.at_ms) throw new Error("the timestamp of the server's data has stopped advancing");
     Object.assign(state, { data, got: performance.now(), error: null });
   } catch (error) {
-    state.error = { TimeoutError: 'the server did not respond within 5 s', TypeError: 'the server is not responding' }[error.name] ?? error.message;
+    state.error = { TimeoutError: `the server at ${location.host} did not respond within 5 s`, TypeError: `the server at ${location.host} is not responding` }[error.name] ?? error.message;
   }
 }
 
@@ -159,10 +161,13 @@ async function turn() {
   next = setTimeout(turn, REFRESH_INTERVAL_MS);
 }
 
+let copiedTimer = 0;
 // Selects the command too, for browsers that do not let a page copy.
 function copy(button) {
   getSelection().selectAllChildren(button.previousElementSibling);
-  state.copied = document.execCommand('copy') ? button.dataset.copy : null;
+  state.copied = document.execCommand('copy') ? button.dataset.key : null;
+  clearTimeout(copiedTimer);
+  copiedTimer = setTimeout(() => { state.copied = null; render(); }, COPIED_TTL_MS);
   render();
 }
 

@@ -1,22 +1,26 @@
 
 // ---- The verdict, and a table for each kind of server.
 
-function command(step) {
-  return h('p', { class: 'command' }, dim(step.host ? `on ${brief(step.host)}` : 'on any host'), h('code', null, step.command),
-    h('button', { type: 'button', 'data-copy': step.command }, state.copied === step.command ? 'Copied' : 'Copy', hidden(` ${step.command}`)));
+function commands(step) {
+  const place = step.host ? `on ${brief(step.host)}` : 'on any host';
+  return (step.forms ?? [{ command: step.command }]).map(({ label, command }) => {
+    const key = `${stepKey(step)} ${command}`;
+    return h('p', { class: 'command' }, dim(label ? `${place}, ${label}` : place), h('code', null, command),
+      h('button', { type: 'button', 'data-copy': command, 'data-key': key }, state.copied === key ? 'Copied' : 'Copy', hidden(` ${command}`)));
+  });
 }
 
-// The text of a step may contain a duration, so the command identifies the step across refreshes.
-const stepKey = (step) => `${step.host} ${step.command}`;
+// The numbers in the text of a step may change, so only its first words identify the step across refreshes.
+const stepKey = (step) => `${step.host} ${step.command} ${step.text.split(' ', 6).filter((word) => !/^\d+$/.test(word))}`;
 
 // `isAllClear` means that nothing on the page calls for action.
 function verdict({ look, headline, sentence, outage, note, steps }, isAllClear = false) {
   const advice = steps.length > 0
-    ? [h('h2', null, 'What to do'), h('ol', null, steps.map((step) => h('li', { 'data-key': stepKey(step) }, step.text, step.command && command(step))))]
+    ? [h('h2', null, 'What to do'), h('ol', null, steps.map((step) => h('li', { 'data-key': stepKey(step) }, prose(step.text), step.command && commands(step))))]
     : isAllClear && h('h2', null, 'No problem found');
   return h('section', { class: `verdict is-${look}${advice ? '' : ' no-steps'}`, 'aria-label': 'Verdict', tabindex: -1 }, mark(look),
     h('div', null, h('h1', null, hidden(`${MARKS[look].word}: `), headline), outage && h('p', { class: 'outage' }, outage),
-      h('p', { class: 'sentence' }, sentence), note && h('p', { class: 'note' }, note)),
+      h('p', { class: 'sentence' }, prose(sentence)), note && h('p', { class: 'note' }, note)),
     advice && h('div', { class: 'steps' }, advice));
 }
 
@@ -25,7 +29,7 @@ const pause = (paused) => paused && h('section', { class: 'pause' }, h('h2', nul
   h('p', null, paused.why ? ['Reason: ', h('span', null, paused.why)] : 'No reason was given.'));
 
 const unchecked = (items) => items.length > 0 && h('section', { class: 'unchecked' }, h('h2', null, 'Not checked'),
-  h('ul', null, items.map((item) => h('li', null, item))));
+  h('ul', null, items.map((item) => h('li', null, prose(item)))));
 
 // Each server is drawn as a square. The kinds differ in shape as well as in colour.
 const SQUARES = {
@@ -102,9 +106,12 @@ function fencing(node, ns, now) {
 
 const unanswered = (node, error) => [trouble(node.access_denied ? 'access denied' : 'no response', 'unknown'), small(error)];
 
+const PRESSURES = { heap: 'short of heap', gc: 'long GC pauses', 'rpc-queue': 'RPC queue full' };
+
 function namenodes(data, ns) {
   const lock = ns.election?.lock;
   const role = (node) => {
+    if (node.startup) return [trouble('starting', 'busy'), small(node.startup)];
     if (node.is_stopped) return [trouble('not running', 'warning'), small(node.state_error)];
     if (!known(node.state)) return node.state_error || node.access_denied ? unanswered(node, node.state_error) : trouble('unknown', 'unknown');
     return [h('span', { class: `role ${node.state}` }, node.state), known(node.since_ms) && small(`for ${span(data.at_ms - node.since_ms)}`),
@@ -118,11 +125,15 @@ function namenodes(data, ns) {
     const faults = [
       known(node.stalled_ms) && fault(...stall, `for ${atLeast(node.stalled_ms)}`),
       node.safe_mode && (isActive ? fault('in safe mode', 'trouble', isOutage(ns) && 'writes are rejected') : fault('in safe mode', 'warning')),
+      node.failed_starts > 0 && fault('exits while loading', 'warning', `${node.failed_starts} starts in a row`),
+      node.missing_blocks > 0 && fault('blocks are missing', 'warning', `${node.missing_blocks} without a replica`),
+      node.has_stopped_following && fault('not following', 'warning', 'its readers wait'),
+      ...(node.pressure ?? []).map((kind) => fault(PRESSURES[kind] ?? kind, 'warning')),
       known(node.state) && node.healthy === false && fault('unhealthy', 'warning', node.health_error),
       known(node.state) && node.healthy && node.ready === false && fault('not ready', 'warning', node.not_ready_reason),
     ].filter(Boolean);
     if (faults.length) return faults;
-    if (!known(node.state)) return orDash(null);
+    if (!known(node.state) || node.startup) return orDash(null);
     if (!known(node.healthy)) return node.health_error && !node.access_denied ? ['unknown', small(node.health_error)] : 'not checked';
     return ['healthy', node.ready && small('reports that it is ready')];
   };
