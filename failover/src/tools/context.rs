@@ -96,7 +96,7 @@ impl Context {
         let mut own = NameserviceSettings::all(&self.conf).unwrap_or_default();
         own.retain(|one| one.name == settings.name);
         let ClusterSnapshot { cluster, mut nameservices } =
-            self.collector(own, Reader::Tool).poll().await;
+            self.collector(own, Reader::Tool).poll_settled().await;
         nameservices.pop().unwrap_or_else(|| NameserviceSnapshot {
             info: NameserviceInfo::new(settings.name.as_str().into()),
             election: Err(match cluster.foreign.first() {

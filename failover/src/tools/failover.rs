@@ -155,6 +155,9 @@ fn check_target(
                  Restore the name in DNS or /etc/hosts first",
                 node.address
             )),
+            _ if nameservice.may_be_in_transition => {
+                refuse("another failover may be in progress. See `zkfc-rs status`".to_owned())
+            }
             _ if nameservice.journal.mismatch().is_some() => {
                 refuse("this host cannot check the JournalNodes. See `zkfc-rs status`".to_owned())
             }

@@ -121,6 +121,8 @@ fn missing_blocks_and_the_safe_mode_that_follows_are_explained() {
             "find /var/hadoop/dfs/data -name 'blk_*' ! -name '*.meta' | head -4 | xargs rm",
         )?;
         console.hosts.start_datanode("node1")?;
+        // The first report after a registration removes no replica.
+        console.repeat("client", "hdfs dfsadmin -triggerBlockReport node1:9867; sleep 1; hdfs dfsadmin -report | grep -q 'Missing blocks: 4'")?;
         await_status(console, &["4 of 6 blocks are missing", "would stay in safe mode"])?;
         ensure!(follow(console, "No DataNode has")?.matches("/file").count() == 4);
         console.run("client", "zkfc-rs ok-to-stop nn02")?;
@@ -130,7 +132,8 @@ fn missing_blocks_and_the_safe_mode_that_follows_are_explained() {
         let lacking = ["nn1", "nn2"]
             .map(|id| format!("{id} lacks 4 of 6 blocks, and has heard from 1 DataNode."));
         await_status(console, &[&lacking[0], &lacking[1]])?;
-        ensure!(follow(console, "nn1 lacks")?.contains("Live datanodes (1)"));
+        let active = console.active()?.replace('0', "");
+        ensure!(follow(console, &format!("{active} lacks"))?.contains("Live datanodes (1)"));
         follow(console, "Only if your cluster has no more than 1 DataNode")?;
         console.write(&console.active()?)?;
         await_status(console, &["4 of 7 blocks are missing"]).map(drop)
@@ -274,7 +277,7 @@ fn the_history_says_why_it_failed_over() {
     const HISTORY: &str = "zkfc-rs history";
     check("history", &[("ha.health-monitor.rpc-timeout.ms", "3000")], |console| {
         console.hosts.kill("nn01", UserProcess::Controller)?;
-        let lost = "the controller of nn1 lost its ZooKeeper session or its lock while nn1 was still active";
+        let lost = "the controller of nn1 lost its ZooKeeper session or gave up the lock while nn1 was still active";
         await_output(console, "client", HISTORY, &[lost])?;
 
         console.run("nn01", STOP_NAMENODE)?;

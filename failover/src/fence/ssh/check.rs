@@ -101,9 +101,10 @@ impl Check {
         self.doubtful("target", found, &remedy);
     }
 
+    /// Real fencing has the same deadline, so it would fail too.
     pub(super) fn hangs(&mut self, limit: Duration) {
         let found = format!("the remote commands did not finish within {} ms", limit.as_millis());
-        self.doubtful("target", &found, "check the load and the login scripts on the target");
+        self.bad("target", &found, "check the load and the login scripts on the target");
     }
 
     /// Checks that the target has the required tools, and that the login user may kill the process

@@ -127,6 +127,13 @@ impl Collector {
         self.poll_only(self.nameservices.iter().collect()).await
     }
 
+    /// Like [`Self::poll`], but polls again if the first poll may have straddled a transition.
+    pub(crate) async fn poll_settled(&self) -> ClusterSnapshot {
+        let snapshot = self.poll().await;
+        let is_doubtful = snapshot.cluster.nameservices.iter().any(|ns| ns.may_be_in_transition);
+        if is_doubtful { self.poll().await } else { snapshot }
+    }
+
     /// Polls the nameservices whose metrics a controller of the first nameservice exports.
     ///
     /// The nameservices form a ring in the order of their names. A controller exports its own

@@ -46,6 +46,7 @@ pub(crate) struct Reporter {
     fencing: FencingTests,
     enforcer: LeaseEnforcer,
     failed_parts: FailedParts,
+    own: NameNodeId,
     namenode_address: HostPort,
     collector: Collector,
     /// The probe of the local NameNode.
@@ -93,6 +94,7 @@ impl Reporter {
             fencing,
             enforcer,
             failed_parts,
+            own: settings.local.id.clone(),
             namenode_address: settings.local.service_address.clone(),
             collector,
             probe,
@@ -116,6 +118,14 @@ impl Reporter {
         let process = timeout(PROCESS_TIMEOUT, NameNodeProcess::find(&self.namenode_address)).await;
         let process = process.ok()?.ok().filter(NameNodeProcess::is_stopped)?;
         Some(Suspension::by_other_program(process.identity().0))
+    }
+
+    fn has_gc_pressure(&self) -> bool {
+        let NameNodeId { nameservice, namenode } = &self.own;
+        self.last_poll().is_some_and(|cluster| {
+            let own = cluster.nameservices.iter().find(|ns| *ns.name == **nameservice);
+            own.and_then(|ns| ns.namenode(namenode)?.vitals.pressure?.gc_percent).is_some()
+        })
     }
 
     /// Does not wait during a failover, because tests do not run during failovers.
@@ -167,6 +177,7 @@ impl Reporter {
             service_check,
             synced_txid: service_check.and(self.probe.as_ref()).and_then(ServiceProbe::synced_txid),
             no_active_for_ms: self.controller.no_active_for().map(|time| time.as_millis() as u64),
+            has_gc_pressure: self.has_gc_pressure(),
             failed_starts: self.local_namenode.failed_starts(),
             paused: self.controller.known_pause().as_ref().map(super::election::pause),
             supervision: Supervision::of_process(),

@@ -261,7 +261,7 @@ impl OutageTracker {
         let was_active = last.is_some_and(|last| *last.id == old.id && last.seen_at >= old.read_at);
         let cause = match old.has_stepped_down || was_active {
             true => format!(
-                "the controller of {name} lost its ZooKeeper session or its lock while {name} was still active"
+                "the controller of {name} lost its ZooKeeper session or gave up the lock while {name} was still active"
             ),
             false => {
                 format!("the controller of {name} lost or gave up the lock, and left no reason")

@@ -4,8 +4,7 @@ use crate::election::{LeaveReason, Time};
 use crate::runtime::recorder::{Recorder, Timeline};
 
 const QUORUM_WAIT: &str = "waiting for a quorum of JournalNodes";
-const WHILE_ACTIVE: &str =
-    "the controller of nn2 lost its ZooKeeper session or its lock while nn2 was still active";
+const WHILE_ACTIVE: &str = "the controller of nn2 lost its ZooKeeper session or gave up the lock while nn2 was still active";
 
 fn node(namenode: &str) -> ActiveNode {
     let id = NameNodeId::new("ns", namenode);

@@ -11,7 +11,6 @@ use anyhow::Context as _;
 use clap::Args;
 use futures_util::future::join_all;
 use hadoop_conf::HostPort;
-use hadoop_health::model::NameserviceInfo;
 use hadoop_health::model::{ForeignKind, NameNodeInfo};
 use hadoop_health::stop::{
     DataNode, DataNodeProbe, HostVerdict, JournalChecks, RoleVerdict, Roles, SiteJournals,
@@ -134,11 +133,9 @@ impl HostCheck {
         if self.names.is_empty() && datanodes.is_empty() {
             return None;
         }
-        let mut snapshot = self.collector.poll().await;
+        let mut snapshot = self.collector.poll_settled().await;
         // The lists of DataNodes may date from the start of a NameNode.
-        let is_doubtful =
-            |ns: &NameserviceInfo| ns.has_missing_datanodes() || ns.may_be_in_transition;
-        if snapshot.nameservices.iter().any(|ns| is_doubtful(&ns.info)) {
+        if snapshot.nameservices.iter().any(|ns| ns.info.has_missing_datanodes()) {
             snapshot = self.collector.poll_until_certain().await;
         }
         let journals = self.journals.judge().await;

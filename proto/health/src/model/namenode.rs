@@ -122,6 +122,11 @@ impl NameNodeInfo {
         error_kind(&self.role) == Some(PollErrorKind::Refused) && !self.is_hidden()
     }
 
+    /// Whether the NameNode is stopped, or has not opened its RPC ports yet.
+    pub(crate) fn is_stopped_or_loading(&self) -> bool {
+        self.is_stopped() || self.vitals.startup.is_some()
+    }
+
     /// Whether the NameNode does not respond to the poller, although it passes the health checks of
     /// its controller. The NameNode is slow, is behind a firewall, or has only just failed.
     pub fn is_hidden(&self) -> bool {

@@ -53,6 +53,9 @@ pub struct ControllerReport {
     /// The starts of the controller's NameNode that have ended while it was loading.
     #[serde(default)]
     pub failed_starts: Option<FailedStarts>,
+    /// Whether the last poll for the metrics has found long GC pauses in the controller's NameNode.
+    #[serde(default)]
+    pub has_gc_pressure: bool,
     /// The pause of automatic failover, as the controller last read it from ZooKeeper.
     #[serde(default)]
     pub paused: Option<Pause>,

@@ -45,7 +45,7 @@ impl StartWatch {
     /// Adds a sample. A NameNode that responds to RPC calls counts as [`StartState::Started`].
     pub fn observe(&mut self, state: StartState, now_ms: u64) {
         if now_ms.abs_diff(std::mem::replace(&mut self.sampled_ms, now_ms)) > MAX_SAMPLE_GAP_MS {
-            self.loading = None;
+            (self.loading, self.failed) = (None, None);
         }
         match state {
             StartState::Unknown => {}
@@ -128,5 +128,9 @@ mod tests {
         let samples = |end| [replaying(10, 8), end, replaying(10, 9), end];
         assert_eq!(failed(&samples(Unknown), 1000), None);
         assert_eq!(failed(&samples(Stopped), 60_000), None);
+        let mut watch = StartWatch::default();
+        samples(Stopped).into_iter().for_each(|state| watch.observe(state, 0));
+        watch.observe(Stopped, 60_000);
+        assert_eq!(watch.failed_starts(), None, "a start may have succeeded meanwhile");
     }
 }

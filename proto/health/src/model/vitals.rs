@@ -25,6 +25,8 @@ pub struct Vitals {
     pub failed_starts: Option<FailedStarts>,
     /// The pressure on the heap and on the RPC queue; `None` if it is unknown.
     pub pressure: Option<Pressure>,
+    /// Whether the controller's own polls have found long GC pauses, which one sample cannot show.
+    pub has_reported_gc_pressure: bool,
     /// The missing blocks, if the NameNode is active and has had the time to count them.
     pub missing_blocks: Option<MissingBlocks>,
     /// The number of live DataNodes. It is read only while the NameNode waits for blocks.

@@ -45,7 +45,10 @@ fn of_namenode(ns: &NameserviceInfo, node: &NameNodeInfo, now_ms: u64) -> Durati
             && u128::from(lag.tolerance_ms) < MAX_CONFIRMATION.as_millis()
             && node.known_progress().idle_ms > Some(lag.tolerance_ms)
     });
-    let may_have_pressure = node.vitals.pressure.is_some_and(|pressure| pressure.is_suspected);
+    let may_have_pressure = node.vitals.pressure.is_some_and(|pressure| {
+        pressure.is_suspected
+            || node.vitals.has_reported_gc_pressure && pressure.gc_percent.is_none()
+    });
     if is_stall_suspected || faults.is_checking || may_have_stopped || may_have_pressure {
         MAX_CONFIRMATION
     } else if may_have_checkpointed {

@@ -114,7 +114,7 @@ struct KnownProcess {
     /// The start of the process, by this host's clock.
     started_ms: u64,
     identity: NameNodeIdentity,
-    settings: Option<NameNodeSettings>,
+    settings: Polled<NameNodeSettings>,
 }
 
 #[derive(Default)]
@@ -178,8 +178,10 @@ impl NameNodePoller {
         let web = async {
             let web = self.denials.pages.call(self.pages.poll()).await;
             let process = self.process(web.as_ref().ok()).await;
-            let settings = process.as_ref().and_then(|it| it.settings).unwrap_or(self.configured);
-            let (pages, port, capacity) = (&self.pages, self.client_port, settings.queue_capacity);
+            let running = process.as_ref().and_then(|it| it.settings.clone().ok());
+            let capacity = running.map(|settings| settings.queue_capacity);
+            let (pages, port, settings) =
+                (&self.pages, self.client_port, running.unwrap_or(self.configured));
             let load = match &web {
                 Ok(web) => Some(self.vitals.sample(pages, port, capacity, web.uptime_ms).await),
                 Err(_) => None,
@@ -227,6 +229,7 @@ impl NameNodePoller {
         let checkpoint_txid = web.as_ref().ok().and_then(|pages| pages.figures.checkpoint_txid);
         info.progress = self.progress(web, process.map(|process| process.identity)).await;
         info.vitals.settings = Some(settings);
+        info.vitals.has_reported_gc_pressure = report.is_some_and(|report| report.has_gc_pressure);
         self.add_load(&mut info, load).await;
         info.controller = controller.info.clone();
         info.discount_replaced_directory();
@@ -493,18 +496,16 @@ impl NameNodePoller {
         let is_same =
             |known: &KnownProcess| known.started_ms.abs_diff(started_ms) < START_TOLERANCE_MS;
         let known = self.process.lock().take().filter(is_same);
-        let process = match known {
-            Some(known) => KnownProcess { started_ms, ..known },
-            None => {
-                // The identity is missing until the NameNode has loaded its namespace.
-                let identity = self.pages.identity().await?;
-                KnownProcess {
-                    started_ms,
-                    identity,
-                    settings: vitals::running_settings(&self.pages).await,
-                }
-            }
+        let (identity, settings) = match known {
+            Some(known) => (known.identity, known.settings),
+            // The identity is missing until the NameNode has loaded its namespace.
+            None => (self.pages.identity().await?, Err(PollError::not_polled())),
         };
+        let settings = match settings {
+            Err(error) if !error.is_restriction() => vitals::running_settings(&self.pages).await,
+            known => known,
+        };
+        let process = KnownProcess { started_ms, identity, settings };
         Some(self.process.lock().insert(process).clone())
     }
 }

@@ -132,7 +132,8 @@ impl NameservicePoller {
             tailing: self.tailing,
             namenodes,
             may_be_in_transition,
-            remembered_pause: reports.clone().find_map(|report| report.paused.clone()),
+            remembered_pause: active
+                .and_then(|index| polled[index].controller.report.as_ref()?.paused.clone()),
             failover: reports.find_map(|report| report.failover.clone()),
             journal: JournalInfo {
                 is_other_journal: configuration_error.is_some() && self.journal.is_ok(),

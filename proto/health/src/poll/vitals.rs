@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use hadoop_conf::keys::{HA_TAIL_EDITS_IN_PROGRESS, SAFE_MODE_THRESHOLD};
 use hadoop_conf::{Configuration, Environment};
 use hadoop_peers::namenode::{MissingBlocks, NameNodePages, StartState, Startup};
+use hadoop_peers::state::Polled;
 use hadoop_process::tools::time::now_ms;
 use parking_lot::Mutex;
 
@@ -48,7 +49,7 @@ impl VitalsWatch {
         &self,
         pages: &NameNodePages,
         port: u16,
-        queue_capacity: u64,
+        queue_capacity: Option<u64>,
         uptime_ms: Option<u64>,
     ) -> (Pressure, Option<MissingBlocks>) {
         let latest = *self.latest.lock();
@@ -64,20 +65,21 @@ impl VitalsWatch {
         );
         let gc =
             paused_ms.zip(uptime_ms).map(|(paused_ms, uptime_ms)| GcTime { paused_ms, uptime_ms });
-        let sample = LoadSample { heap, gc, queue_length };
-        let pressure = self.pressure.lock().observe(sample, queue_capacity, now_ms());
+        // Whether a queue is full is unknown without the settings of the running process.
+        let sample = LoadSample { heap, gc, queue_length: queue_capacity.and(queue_length) };
+        let pressure = self.pressure.lock().observe(sample, queue_capacity.unwrap_or(0), now_ms());
         *self.latest.lock() = Some((begun, pressure, blocks));
         (pressure, blocks)
     }
 }
 
 /// Reads the settings of the running process. The site files of the polling host may differ.
-pub(super) async fn running_settings(pages: &NameNodePages) -> Option<NameNodeSettings> {
+pub(super) async fn running_settings(pages: &NameNodePages) -> Polled<NameNodeSettings> {
     let mut conf = Configuration::empty(Environment::empty());
-    for (key, value) in pages.settings().await.ok()? {
+    for (key, value) in pages.settings().await? {
         conf.set(&key, &value, "the NameNode's /conf");
     }
-    Some(settings(&conf))
+    Ok(settings(&conf))
 }
 
 /// An invalid value counts as the default, because it also keeps the NameNode from starting.

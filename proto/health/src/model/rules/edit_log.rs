@@ -66,9 +66,10 @@ pub(super) fn diverged(situation: &Situation<'_>, node: &NameNodeInfo) -> Option
     let is_image_ahead = image_txid.is_some_and(|txid| situation.ns.journal.ends_before(txid))
         && situation.ns.active().is_some()
         && namespace::foreign(situation, node).is_none();
-    if node.is_stopped() && is_image_ahead {
+    if node.is_stopped_or_loading() && is_image_ahead {
+        let action = if node.is_stopped() { "Do not start" } else { "Stop" };
         return Some(advice(format!(
-            "Do not start {id}, because its fsimage has transactions that the journal lacks. It \
+            "{action} {id}, because its fsimage has transactions that the journal lacks. It \
              may have missed a rollback. Follow \"Repair a diverged standby\" in \
              docs/hdfs-upgrade.md."
         )));

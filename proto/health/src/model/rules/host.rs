@@ -50,7 +50,7 @@ fn storage(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<HostFault> 
         };
         return Some(HostFault { replaces_start: true, ..fault });
     }
-    let is_fatal = faults.lacks_writable_directory || node.is_stopped();
+    let is_fatal = faults.lacks_writable_directory || node.is_stopped_or_loading();
     let directory = faults.read_only_directory.as_ref().filter(|_| is_fatal)?;
     let why = format!("the directory {directory} of {id} is not writable");
     Some(HostFault::new(node, why, MAKE_WRITABLE, "dmesg"))

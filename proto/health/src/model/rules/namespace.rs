@@ -85,7 +85,7 @@ fn has_more_history(situation: &Situation<'_>, node: &NameNodeInfo) -> bool {
 /// NameNodes need the missing transactions too, the rule for a gap applies instead.
 pub(super) fn outdated(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<HostFault> {
     let ns = situation.ns;
-    if !node.is_stopped() || ns.has_unfinished_restore || ns.needed_gap().is_some() {
+    if !node.is_stopped_or_loading() || ns.has_unfinished_restore || ns.needed_gap().is_some() {
         return None;
     }
     let obstacle = node.controller.host_faults.start_obstacle(ns.journal.first_txid())?;

@@ -383,8 +383,7 @@ fn cause(
     }
     let nodes = || situation.ns.namenodes.iter();
     let starts: Vec<_> = nodes().filter_map(|node| starting::describe(situation, node)).collect();
-    if !starts.is_empty() && nodes().all(|node| node.is_stopped() || node.vitals.startup.is_some())
-    {
+    if !starts.is_empty() && nodes().all(NameNodeInfo::is_stopped_or_loading) {
         return format!("No NameNode has loaded its namespace: {}.", starts.join("; "));
     }
     let election = situation.election();

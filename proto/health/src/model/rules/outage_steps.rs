@@ -66,13 +66,13 @@ pub(super) fn after_failed_fencing(
     let target = situation.ns.namenode(old);
     let tests = target.iter().flat_map(|target| &target.fencing).filter(|test| *test.by == *next);
     let mut steps: Vec<_> = tests.filter_map(|test| steps::remedy(situation, test)).collect();
-    if target.is_some_and(|target| target.role.is_ok()) {
+    if target.is_some_and(|target| target.role.is_ok() && !target.is_stopped_or_loading()) {
         steps.extend(repairs(situation, Some(old)));
         return steps;
     }
     let host = situation.host_of(old).map_or_else(|| format!("the host of {name}"), brief);
     let is_login_refused = run.reason.as_deref().is_some_and(is_login_refused);
-    let is_stopped = target.is_some_and(NameNodeInfo::is_stopped);
+    let is_stopped = target.is_some_and(NameNodeInfo::is_stopped_or_loading);
     if steps.is_empty() && (is_login_refused || is_stopped) {
         let failure = match is_login_refused {
             true => format!("The SSH login from {} to {host} failed.", brief(next)),
@@ -83,8 +83,9 @@ pub(super) fn after_failed_fencing(
     }
     if is_stopped {
         // A firewall can also refuse connections, and a large NameNode takes long to start.
+        let stop = if target.is_some_and(NameNodeInfo::is_stopped) { "" } else { "stop it, and " };
         let text = format!(
-            "If no NameNode becomes active, or you cannot wait for {name} to start, verify on \
+            "If no NameNode becomes active, or you cannot wait for {name} to start, {stop}verify on \
              {host} that {name} is not running. Only then, mark it as fenced:"
         );
         return [repairs(situation, None), steps, vec![confirm(situation, old, text)]].concat();
@@ -138,7 +139,9 @@ fn hung_controller(situation: &Situation<'_>, run: Option<&OngoingFailover>) -> 
 
 /// Returns the last resort if only Hadoop's ZKFC can take over, which ignores `confirm-fenced`.
 fn unblock_hadoop_controllers(situation: &Situation<'_>) -> Option<Step> {
-    let old = last_active(situation).filter(|old| old.role.is_err() && !old.is_hidden())?;
+    let is_absent =
+        |old: &&NameNodeInfo| old.role.is_err() && !old.is_hidden() || old.is_stopped_or_loading();
+    let old = last_active(situation).filter(is_absent)?;
     let are_all_hadoop = candidates(situation).next().is_some()
         && candidates(situation).all(|node| node.controller.is_hadoop());
     let text = format!(

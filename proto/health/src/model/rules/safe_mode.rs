@@ -76,13 +76,20 @@ fn lacking_blocks(
     let count = format!(
         "{id} lacks {} of {}, and has heard from {datanodes}. A restarted NameNode does not know \
          the DataNodes that are absent, so compare that number with the size of your cluster. Start \
-         every absent DataNode, and check its disks and that no firewall keeps it from {}. List the \
-         DataNodes that have reported:",
+         every absent DataNode, and check its disks and that no firewall keeps it from {}.",
         blocks.count,
         counted(blocks.total, "block"),
         brief(&node.address),
     );
-    let count = step(count, dfsadmin_at(node, "-report -live"), None);
+    // A standby refuses `dfsadmin -report`.
+    let count = match node.is_active() {
+        true => step(
+            count + " List the DataNodes that have reported:",
+            dfsadmin_at(node, "-report -live"),
+            None,
+        ),
+        false => advice(count + " Its web UI lists the DataNodes that have reported."),
+    };
     if !situation.may_have_journal_quorum() {
         return vec![count];
     }

@@ -29,9 +29,9 @@ pub(super) fn describe(situation: &Situation<'_>, node: &NameNodeInfo) -> Option
 /// Returns the warning that precedes all other steps. An edit that one NameNode cannot replay also
 /// stops the next start of the active NameNode.
 pub(super) fn warning(situation: &Situation<'_>) -> Option<Step> {
-    let active = brief(&situation.ns.active()?.id);
+    let active = brief(&situation.ns.active().filter(|_| !situation.ns.has_unfinished_restore)?.id);
     let mut nodes = situation.ns.namenodes.iter();
-    let failing = brief(&nodes.find(|node| failed_starts(situation, node).is_some())?.id);
+    let failing = brief(&nodes.find(|node| node.vitals.failed_starts.is_some())?.id);
     Some(advice(format!(
         "Do not stop or restart {active}. As long as {failing} cannot start, the memory of {active} \
          may hold the only usable namespace."

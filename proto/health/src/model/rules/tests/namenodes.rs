@@ -5,7 +5,7 @@ use hadoop_peers::state::{Supervision, Text};
 use itertools::iproduct;
 
 use super::*;
-use crate::model::{FailedStarts, ObserverLag, Pressure, Readiness, Step};
+use crate::model::{FailedStarts, ObserverLag, OngoingFailover, Pressure, Readiness, Step};
 
 const LACKING: &str = "Safe mode is ON. The reported blocks 22 needs additional 17 blocks to reach \
     the threshold 0.9990 of total blocks 40.";
@@ -141,4 +141,19 @@ fn without_zookeeper_only_the_stopped_servers_count_as_lost() {
     let verdict = cluster.judge().nameservices.swap_remove(0).verdict;
     assert_eq!((verdict.margins.zookeeper.working, verdict.margins.zookeeper.silent), (1, 0));
     assert!(verdict.sentence.starts_with("HDFS still serves reads and writes."), "{verdict}");
+}
+
+#[test]
+fn a_failover_that_is_blocked_by_a_loading_namenode_keeps_its_way_out() {
+    let verdict = judged(|ns| {
+        ns.namenodes[0].role = Ok(NameNodeState::Initializing);
+        ns.namenodes[0].vitals.startup = Some(Startup::default());
+        ns.to_be_fenced = Some("nsd1907/nn1".into());
+        let (to, reason) = ("nsd1907/nn2".into(), Some("Permission denied".into()));
+        ns.failover = Some(OngoingFailover { to, reason, ..OngoingFailover::default() });
+    });
+    let text = verdict.verdict.to_string();
+    for part in ["Wait for nn1, which is preparing", "stop it, and verify", "confirm-fenced nn1"] {
+        assert!(text.contains(part), "{text}");
+    }
 }
