@@ -135,6 +135,10 @@ fn check_target(
              `zkfc-rs status`"
                 .to_owned(),
         ),
+        (Ok(NameNodeState::Initializing), ..) => refuse(
+            "the NameNode is still starting. Try again when `zkfc-rs status` shows it as ready"
+                .to_owned(),
+        ),
         (Ok(NameNodeState::Observer), ..) => refuse(
             "the NameNode is an observer. Run `hdfs haadmin -transitionToStandby --forcemanual` \
              first"
@@ -305,6 +309,8 @@ mod tests {
         };
         let safe_mode = refusal(|info, down| info.namenodes[1] = down.namenodes[1].clone());
         assert!(safe_mode.contains("is in safemode. Try again"), "{safe_mode}");
+        let loading = refusal(|info, _| info.namenodes[1].role = Ok(NameNodeState::Initializing));
+        assert!(loading.contains("is still starting"), "{loading}");
         let unreachable = refusal(|info, down| {
             info.namenodes[1].controller = down.namenodes[0].controller.clone();
         });

@@ -127,6 +127,11 @@ impl NameNodeInfo {
         self.is_stopped() || self.vitals.startup.is_some()
     }
 
+    /// Whether the NameNode has reported its role. While it loads, only its web server responds.
+    pub(crate) fn serves_rpc(&self) -> bool {
+        self.role.is_ok() && self.vitals.startup.is_none()
+    }
+
     /// Whether the NameNode does not respond to the poller, although it passes the health checks of
     /// its controller. The NameNode is slow, is behind a firewall, or has only just failed.
     pub fn is_hidden(&self) -> bool {

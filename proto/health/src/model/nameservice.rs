@@ -120,6 +120,13 @@ impl NameserviceInfo {
         Some(describe_startup(node.vitals.startup.as_ref()?, last_txid))
     }
 
+    /// Returns a NameNode whose starts fail while another NameNode is active. No step may then stop
+    /// the active NameNode, because an edit that one NameNode cannot replay stops every start.
+    pub(crate) fn failing_beside_active(&self) -> Option<&NameNodeInfo> {
+        self.active().filter(|_| !self.has_unfinished_restore)?;
+        self.namenodes.iter().find(|node| node.vitals.failed_starts.is_some())
+    }
+
     /// Returns the evidence that this host's settings lead to other servers than the daemons use.
     pub(super) fn mismatch(&self) -> Option<&Text> {
         let error = self.election.as_ref().err();

@@ -24,7 +24,7 @@ use super::transition::TransitionWatch;
 use super::unsynced_edits::{SyncPolicy, UnsyncedEditsWatch};
 use crate::model::{
     ClusterInfo, EnsembleInfo, Fact, FencingTest, NameNodeInfo, NameserviceInfo, ObserverLag,
-    ServiceCheck, Stall, TailingPolicy,
+    Pause, ServiceCheck, Stall, TailingPolicy,
 };
 
 /// The maximum gap between two polls for an outage to count as continuous.
@@ -132,8 +132,7 @@ impl NameservicePoller {
             tailing: self.tailing,
             namenodes,
             may_be_in_transition,
-            remembered_pause: active
-                .and_then(|index| polled[index].controller.report.as_ref()?.paused.clone()),
+            remembered_pause: remembered_pause(&polled),
             failover: reports.find_map(|report| report.failover.clone()),
             journal: JournalInfo {
                 is_other_journal: configuration_error.is_some() && self.journal.is_ok(),
@@ -373,6 +372,15 @@ impl NameservicePoller {
             async { active.file_system.hold_files().await.map_err(|error| of_call(&error)) };
         Some(!active.denials.listing.call(listing).await.ok()?.is_empty())
     }
+}
+
+/// Returns the pause that the active NameNode's controller remembers. Without an active NameNode, all
+/// responding controllers must agree, because a controller may have missed the end of a pause.
+fn remembered_pause(all: &[PolledNameNode]) -> Option<Pause> {
+    let has_active = all.iter().any(|one| one.info.is_active());
+    let asked = all.iter().filter(|one| !has_active || one.info.is_active());
+    let pauses = asked.filter_map(|one| Some(one.controller.report.as_ref()?.paused.clone()));
+    pauses.reduce(Option::and).flatten()
 }
 
 /// Completes a NameNode's information with values derived from the other NameNodes' responses.

@@ -88,6 +88,10 @@ pub(super) fn outdated(situation: &Situation<'_>, node: &NameNodeInfo) -> Option
     if !node.is_stopped_or_loading() || ns.has_unfinished_restore || ns.needed_gap().is_some() {
         return None;
     }
+    // A checkpoint can purge segments that a starting NameNode has already replayed.
+    if node.vitals.startup.is_some() && node.vitals.failed_starts.is_none() {
+        return None;
+    }
     let obstacle = node.controller.host_faults.start_obstacle(ns.journal.first_txid())?;
     let why = format!("{} cannot start, because {obstacle}", brief(&node.id));
     matches!(obstacle, StartObstacle::Outdated { .. }).then(|| copy(situation, node, why))

@@ -339,7 +339,7 @@ fn manual_transition(situation: &Situation<'_>) -> Option<Step> {
     let ns = situation.ns;
     let is_ready = |node: &&NameNodeInfo| takeover::readiness(situation, node).is_none();
     let ready = not_serving::candidates(situation).find(is_ready)?;
-    let force = match ns.namenodes.iter().all(|node| node.role.is_ok()) {
+    let force = match ns.namenodes.iter().all(NameNodeInfo::serves_rpc) {
         true => "",
         false => {
             " If another NameNode cannot be started, make sure that it is down, and add \
@@ -416,7 +416,7 @@ fn cause(
         return format!("No standby has taken over: {}.", fault.why);
     }
     // A NameNode that reports that it is not active needs no fencing.
-    let may_be_active = |id: &&str| situation.ns.namenode(id).is_none_or(|it| it.role.is_err());
+    let may_be_active = |id: &&str| situation.ns.namenode(id).is_none_or(|it| !it.serves_rpc());
     if let Some(old) = old.filter(may_be_active) {
         let old = brief(old);
         return format!(

@@ -121,8 +121,9 @@ fn stalled(
         ),
     };
     let stop = format!("If {id} does not recover, stop it so that a standby can take over:");
-    let mut steps =
-        vec![check, step(stop, situation.command(Daemon::NameNode(active), Verb::Stop), at)];
+    let stop = step(stop, situation.command(Daemon::NameNode(active), Verb::Stop), at);
+    let mut steps = vec![check];
+    steps.extend(situation.ns.failing_beside_active().is_none().then_some(stop));
     steps.extend(usual.steps);
     Opinion {
         level: Some(Level::Trouble),

@@ -26,12 +26,10 @@ pub(super) fn describe(situation: &Situation<'_>, node: &NameNodeInfo) -> Option
     failed_starts(situation, node).map(|failed| failed.describe(&id)).or_else(starting)
 }
 
-/// Returns the warning that precedes all other steps. An edit that one NameNode cannot replay also
-/// stops the next start of the active NameNode.
+/// Returns the warning that precedes all other steps.
 pub(super) fn warning(situation: &Situation<'_>) -> Option<Step> {
-    let active = brief(&situation.ns.active().filter(|_| !situation.ns.has_unfinished_restore)?.id);
-    let mut nodes = situation.ns.namenodes.iter();
-    let failing = brief(&nodes.find(|node| node.vitals.failed_starts.is_some())?.id);
+    let failing = brief(&situation.ns.failing_beside_active()?.id);
+    let active = brief(&situation.ns.active()?.id);
     Some(advice(format!(
         "Do not stop or restart {active}. As long as {failing} cannot start, the memory of {active} \
          may hold the only usable namespace."

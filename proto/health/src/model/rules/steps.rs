@@ -149,6 +149,15 @@ fn journalnodes(situation: &Situation<'_>, active: Option<&NameNodeInfo>) -> Vec
 fn excluded(situation: &Situation<'_>, active: &NameNodeInfo, names: &[String]) -> Vec<Step> {
     let journal = &situation.ns.journal;
     if journal.has_lost_writer_quorum() {
+        if let Some(failing) = situation.ns.failing_beside_active() {
+            return vec![advice(format!(
+                "Too many JournalNodes are excluded or empty, so the next write, edit log roll or \
+                 graceful failover will abort {}. Get {} to start first, and then run `zkfc-rs \
+                 status` again.",
+                brief(&active.id),
+                brief(&failing.id)
+            ))];
+        }
         let text = format!(
             "Too many JournalNodes are excluded or empty, so the next write, edit log roll or \
              graceful failover will abort {}. Only a new active NameNode can use those nodes \

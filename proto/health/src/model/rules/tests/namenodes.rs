@@ -48,6 +48,25 @@ fn the_cure_for_a_bad_edit_needs_an_active_namenode_outside_safe_mode() {
 }
 
 #[test]
+fn no_step_stops_the_active_namenode_while_another_cannot_start() {
+    let faults: [fn(&mut NameserviceInfo); 2] = [
+        |ns| ns.journal.nodes.iter_mut().for_each(|node| node.state = Ok(SyncState::Excluded)),
+        |ns| {
+            let sign = StallSign::UnsyncedEdits;
+            let stall = Stall { sign, duration_ms: 60_000, threshold_ms: 12_000 };
+            ns.namenodes[0].unsynced_edits = Some(stall);
+        },
+    ];
+    let stops = |verdict: &Verdict| verdict.to_string().contains("stop namenode");
+    for fault in faults {
+        let alone = judged(fault).verdict;
+        assert!(stops(&alone), "{alone}");
+        let beside = judged(|ns| (fail_starts(ns), fault(ns)).1).verdict;
+        assert!(!stops(&beside), "{beside}");
+    }
+}
+
+#[test]
 fn an_exit_from_safe_mode_needs_datanodes_and_no_restore() {
     let verdict = judged(lack_blocks).verdict;
     assert!(verdict.steps[0].text.starts_with("nn1 lacks 18 of 40 blocks, and has heard from 3"));
