@@ -12,7 +12,7 @@ use regex::Regex;
 use super::{files_below, root, shown};
 
 const CHECKED: &str = include_str!("advice.txt");
-const REMEDY: &str = "check these uses against \"Oldest supported versions\" in docs/install.md, \
+const REMEDY: &str = "check these uses against \"Oldest supported versions\" in tests/README.md, \
                       and then add them to tests/source/advice.txt";
 
 /// These pages describe earlier releases, or commands for a developer's machine.
@@ -204,8 +204,8 @@ fn every_unit_logs_under_its_own_name() {
 }
 
 #[test]
-fn the_manual_states_the_versions_that_were_checked() {
-    let manual = fs::read_to_string(root().join("docs/install.md")).unwrap();
+fn the_readme_states_the_versions_that_were_checked() {
+    let manual = fs::read_to_string(root().join("tests/README.md")).unwrap();
     for heading in CHECKED.lines().filter_map(|line| line.strip_prefix('[')?.strip_suffix(']')) {
         let (software, version) = heading.rsplit_once(' ').unwrap();
         assert!(manual.contains(&format!("| {software} | {version} |")), "no row for {heading}");

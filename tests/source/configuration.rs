@@ -81,6 +81,11 @@ fn page() -> String {
     fs::read_to_string(root().join("docs/reference/configuration.md")).unwrap()
 }
 
+/// Returns the manual's page together with the table of the keys that the page only names.
+fn tables() -> String {
+    page() + &fs::read_to_string(root().join("tests/keys.md")).unwrap()
+}
+
 fn named_keys() -> BTreeSet<String> {
     let key = Regex::new(&format!("`({KEY})`")).unwrap();
     key.captures_iter(&page()).map(|found| found[1].to_owned()).collect()
@@ -129,7 +134,7 @@ fn the_defaults_in_the_manual_are_those_of_the_daemons() {
     let row =
         Regex::new(&format!(r"(?m)^\| `({KEY})`[ †‡§]* \| `([^`]+)`(?: \(\w+\))? \|")).unwrap();
     let (mut found, mut wrong) = (0, Vec::new());
-    for row in row.captures_iter(&page()) {
+    for row in row.captures_iter(&tables()) {
         found += 1;
         let default = conf.raw(&row[1]);
         if default != Some(&row[2]) {
@@ -143,13 +148,19 @@ fn the_defaults_in_the_manual_are_those_of_the_daemons() {
 #[test]
 fn the_manual_marks_the_keys_that_take_a_suffix() {
     let row = Regex::new(&format!(r"(?m)^\| `({KEY})`([ †‡§]*)")).unwrap();
-    for row in row.captures_iter(&page()) {
+    for row in row.captures_iter(&tables()) {
         let marked = match (row[2].contains('‡'), row[2].contains('§')) {
             (true, _) => Scope::NameNode,
             (_, true) => Scope::Nameservice,
             _ => Scope::Global,
         };
         assert_eq!(marked, Scope::of(&row[1]), "{}", &row[1]);
+    }
+    let listed = Regex::new(&format!(r"(?m)`({KEY})`([‡§]?)(?:,|$)")).unwrap();
+    let page = page();
+    let (_, list) = page.split_once("## Hadoop's other keys").unwrap();
+    for key in listed.captures_iter(list) {
+        assert_eq!(key[2].is_empty(), Scope::of(&key[1]) == Scope::Global, "{}", &key[1]);
     }
     let (_, mut own) = strings_and_keys();
     own.retain(|key| key.starts_with("dfs.ha.zkfc.rs."));

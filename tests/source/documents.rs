@@ -57,9 +57,11 @@ pub(crate) fn documents() -> Vec<PathBuf> {
         "tests/README.md",
         "tests/behaviours.md",
         "tests/fixtures/README.md",
+        "tests/keys.md",
         "tests/mutants/README.md",
         "tests/sim/README.md",
         "tests/src/bench/README.md",
+        "tests/src/bench/results.md",
     ];
     found.extend(others.map(|name| root().join(name)));
     found
@@ -184,18 +186,14 @@ fn every_heading_that_a_program_names_exists() {
 }
 
 #[test]
-fn every_alert_links_to_its_own_section() {
+fn every_alert_links_to_the_manual() {
     let rules = fs::read_to_string(root().join("docs/examples/prometheus/alerts.yaml")).unwrap();
-    let mut sections = anchors(&root().join("docs/monitoring.md"));
-    sections.retain(|section| section.starts_with("alert-"));
-    let mut linked = BTreeSet::new();
-    for rule in rules.split("- alert: ").skip(1) {
-        let section = format!("alert-{}", anchor(rule.lines().next().unwrap()));
-        assert!(rule.contains(&format!("manual: docs/monitoring.md#{section}\n")), "{rule}");
-        linked.insert(section);
+    let rules: Vec<_> = rules.split("- alert: ").skip(1).collect();
+    assert!(rules.len() > 20, "{rules:?}");
+    for rule in rules {
+        let link = rule.lines().find_map(|line| line.trim().strip_prefix("manual: "));
+        assert!(link.is_some_and(|link| !is_broken(&root().join("README.md"), link)), "{rule}");
     }
-    assert!(linked.len() > 20, "{linked:?}");
-    assert_eq!(linked, sections);
 }
 
 /// The manual describes the current version. The changelog's headings list the other versions.
@@ -206,7 +204,7 @@ fn only_the_changelog_names_old_versions() {
     let is_old = |version: &str| {
         version != env!("CARGO_PKG_VERSION") && history.contains(&format!("\n## {version}"))
     };
-    assert!(is_old("0.1.6"), "the changelog needs a heading for each version");
+    assert!(is_old("0.2.0"), "the changelog needs a heading for each version");
     let number = Regex::new(r"\d+(?:\.\d+){2,}").unwrap();
     let mut pages = files_below(&root().join("docs"), ".md");
     pages.retain(|page| *page != changelog);

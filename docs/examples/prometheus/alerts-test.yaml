@@ -132,7 +132,8 @@ tests:
             exp_annotations:
               summary: No controller of ns sees a journalnode quorum
               description: HDFS cannot write. Run zkfc-rs status.
-              manual: docs/monitoring.md#alert-hdfsquorummissing
+              action: Start the stopped servers. Without the JournalNodes, HDFS cannot write. Without ZooKeeper, no standby can take over.
+              manual: docs/recovery.md
 
   - name: one of five JournalNodes is down
     interval: 1m
@@ -150,7 +151,7 @@ tests:
             exp_annotations:
               summary: nsd1907 has needed attention for an hour
               description: nn1 is active. Run zkfc-rs status, and follow its steps.
-              manual: docs/monitoring.md#alert-hdfsneedsattention
+              manual: docs/recovery.md
 
   - name: automatic failover was paused, and the active NameNode killed
     interval: 1m
@@ -173,7 +174,7 @@ tests:
             exp_annotations:
               summary: No NameNode is active in nameservice nsd1907
               description: No NameNode is active. Automatic failover is paused, so no standby will take over. Run zkfc-rs status.
-              manual: docs/monitoring.md#alert-hdfsnoactivenamenode
+              manual: docs/recovery.md#no-namenode-is-active
 
   - name: the key of sshfence was removed on the active's host
     interval: 1m
@@ -210,7 +211,7 @@ tests:
             exp_annotations:
               summary: nsd1907 cannot tolerate the loss of one more namenode
               description: "nn2 is active. If the active NameNode fails, no standby will take over: nn1 cannot fence nn2. Run zkfc-rs status."
-              manual: docs/monitoring.md#alert-hdfsnospareserver
+              manual: docs/recovery.md
       - eval_time: 15m
         alertname: HdfsFencingWouldFail
         exp_alerts:
@@ -218,7 +219,7 @@ tests:
             exp_annotations:
               summary: The controller at nn01:8029 would fail to fence nn2
               description: If nn2 hangs, the controller at nn01:8029 will take over late, without fencing, or not at all. Run zkfc-rs check-fence on that controller's host.
-              manual: docs/monitoring.md#alert-hdfsfencingwouldfail
+              manual: docs/failover.md#test-fencing
 
   - name: one directory cannot be snapshotted, and another nameservice misses snapshots during a failover
     interval: 1m
@@ -238,7 +239,7 @@ tests:
             exp_annotations:
               summary: The archiver cannot create or delete snapshots in ns1
               description: Without new snapshots, deleted files may not be recoverable. Without deletions, the disks fill. The archiver's log names the directories and the cause.
-              manual: docs/monitoring.md#alert-hdfssnapshotsfailing
+              manual: docs/backup.md#keep-snapshots
 
   # Four scrapes, a minute apart, while three clients wrote; times count from the first. The journal's disk had 512 MiB.
   - name: the standby and the archiver were killed, and the observer read no edits
@@ -269,7 +270,7 @@ tests:
             exp_annotations:
               summary: nsd1907 has not been checkpointed for 14h 2m 25s
               description: The standby normally creates a checkpoint every hour. Without checkpoints, edits accumulate and NameNode restarts take longer. Run zkfc-rs status for the cause.
-              manual: docs/monitoring.md#alert-hdfsnocheckpoint
+              manual: docs/monitoring.md#zkfc-rs-status
       - eval_time: 7h
         alertname: HdfsEditsPileUp
         exp_alerts:
@@ -277,7 +278,8 @@ tests:
             exp_annotations:
               summary: nsd1907 has 5.643M uncheckpointed transactions
               description: A NameNode must replay all of these transactions when it starts. Find out why the standby is not creating checkpoints.
-              manual: docs/monitoring.md#alert-hdfseditspileup
+              action: Run zkfc-rs status, which says whether the standby creates no checkpoints or cannot upload them.
+              manual: docs/monitoring.md#zkfc-rs-status
       - eval_time: 90m
         alertname: HdfsObserverBehind
         exp_alerts:
@@ -285,7 +287,7 @@ tests:
             exp_annotations:
               summary: The observer nn3 of nsd1907 is 1.212M transactions behind
               description: Clients that read from this observer have to wait or get stale reads. Check the observer's load and the value of dfs.ha.tail-edits.period.
-              manual: docs/monitoring.md#alert-hdfsobserverbehind
+              manual: docs/reconfiguration.md#observers
       - eval_time: 20m
         alertname: HdfsBackupOld
         exp_alerts:
@@ -293,7 +295,8 @@ tests:
             exp_annotations:
               summary: The backup of nsd1907 is 20m 24s old
               description: If all NameNodes and JournalNodes are lost, all changes made since the last backup will be lost. Check the archiver's log.
-              manual: docs/monitoring.md#alert-hdfsbackupold
+              action: Fix the fault soon. The archiver then catches up by itself, provided that the JournalNodes still have the edits.
+              manual: docs/backup.md#keep-an-archive
       - eval_time: 61m
         alertname: JournalNodeDiskFills
         exp_alerts:
@@ -301,7 +304,7 @@ tests:
             exp_annotations:
               summary: The journal disk on node3:8480 will be full in 4h 31m 21s at the current rate
               description: Old segments are purged only after a checkpoint. If checkpoints are succeeding, either the disk is too small or another program is filling it up.
-              manual: docs/monitoring.md#alert-journalnodediskfills
+              manual: docs/install.md#sizing
       - eval_time: 333m
         alertname: JournalNodeDiskFull
         exp_alerts:
@@ -309,7 +312,8 @@ tests:
             exp_annotations:
               summary: The journal disk on node3:8480 is almost full
               description: The JournalNode is about to run out of space for nsd1907. If the disks of two out of three JournalNodes fill up, HDFS will become unavailable.
-              manual: docs/monitoring.md#alert-journalnodediskfull
+              action: Free some space, but delete nothing in the journal's directory `current`. An excluded node rejoins by itself once it has space.
+              manual: docs/install.md#sizing
 
   - name: one server has trouble
     interval: 1m
@@ -338,7 +342,8 @@ tests:
             exp_annotations:
               summary: No failover controller is reporting the state of HDFS
               description: Either no zkfc-rs instance is running, or Prometheus cannot scrape /metrics on any controller.
-              manual: docs/monitoring.md#alert-hdfsoverviewmissing
+              action: Start the controllers, and check that they do not listen only on the loopback address. Until then, the alerts about NameNodes cannot fire.
+              manual: docs/monitoring.md#alerts
       - eval_time: 15m
         alertname: HdfsFencingWouldFail
         exp_alerts:
@@ -346,7 +351,7 @@ tests:
             exp_annotations:
               summary: The controller at nn02:8029 would fail to fence nn1
               description: If nn1 hangs, the controller at nn02:8029 will take over late, without fencing, or not at all. Run zkfc-rs check-fence on that controller's host.
-              manual: docs/monitoring.md#alert-hdfsfencingwouldfail
+              manual: docs/failover.md#test-fencing
       - eval_time: 10m
         alertname: JournalNodeLeftOut
         exp_alerts:
@@ -354,7 +359,8 @@ tests:
             exp_annotations:
               summary: The active NameNode of ns has excluded JournalNode jn1:8480
               description: The JournalNode has not rejoined the quorum. Run journalnode status for the next step.
-              manual: docs/monitoring.md#alert-journalnodeleftout
+              action: Read the node's log. Its disk may be failing or slow, it may be unable to request a roll, the NameNode may be in safe mode, or too few other JournalNodes may be in sync.
+              manual: docs/maintenance.md#requirements-for-safe-restarts
       - eval_time: 10m
         alertname: JournalNodeSlowDisk
         exp_alerts:
@@ -362,7 +368,8 @@ tests:
             exp_annotations:
               summary: The journal disk on jn1:8480 is slow
               description: The JournalNode's median sync latency is 250ms. Check the disk with iostat -x 1.
-              manual: docs/monitoring.md#alert-journalnodeslowdisk
+              action: Look for other programs that use the disk, a failing disk or a degraded RAID. Put the edits on a dedicated disk.
+              manual: docs/monitoring.md#find-the-cause-of-slow-writes
       - eval_time: 1m
         alertname: JournalNodeDiskStalled
         exp_alerts:
@@ -370,7 +377,8 @@ tests:
             exp_annotations:
               summary: The journal disk on jn1:8480 is not responding
               description: A disk operation has been running for 12s. Check dmesg for disk errors.
-              manual: docs/monitoring.md#alert-journalnodediskstalled
+              action: If the operation takes longer than 20 s, the NameNode excludes this JournalNode. Replace a failing disk.
+              manual: docs/recovery.md#new-or-empty-disk
       - eval_time: 10m
         alertname: HdfsClockOff
         exp_alerts:
@@ -378,7 +386,8 @@ tests:
             exp_annotations:
               summary: The clock on jn1:8485 is skewed
               description: The clock differs by 30s from the clock on nn01:8029. Check time synchronization on both hosts.
-              manual: docs/monitoring.md#alert-hdfsclockoff
+              action: Run chronyc tracking on both hosts, or ntpq -p if they use ntpd. If the skew reaches 5 minutes, Kerberos authentication fails.
+              manual: docs/security.md#kerberos
       - eval_time: 1h
         alertname: JournalNodeCertificateExpires
         exp_alerts:
@@ -386,7 +395,8 @@ tests:
             exp_annotations:
               summary: The TLS certificate of jn1:8480 expires soon
               description: The certificate expires in 1d 0h 0m 0s. Install a new certificate in the keystore.
-              manual: docs/monitoring.md#alert-journalnodecertificateexpires
+              action: Renew the certificate, which needs no restart. Otherwise standbys and peers will be unable to fetch segments from this node over HTTPS.
+              manual: docs/security.md#certificates
       - eval_time: 50m
         alertname: JournalNodeTicketExpires
         exp_alerts:
@@ -394,7 +404,8 @@ tests:
             exp_annotations:
               summary: The Kerberos ticket of jn1:8480 has not been renewed
               description: The ticket expires in 11m 0s. Check the KDC and the keytab.
-              manual: docs/monitoring.md#alert-journalnodeticketexpires
+              action: Run kinit -kt KEYTAB PRINCIPAL as the JournalNode's user, to check that the KDC responds and that the keytab is current.
+              manual: docs/security.md#an-outage-of-the-kdc
       - eval_time: 50m
         alertname: ControllerTicketExpires
         exp_alerts:
@@ -402,7 +413,8 @@ tests:
             exp_annotations:
               summary: The Kerberos ticket of the controller at nn01:8029 has not been renewed
               description: The ticket expires in 11m 0s. Check the KDC and the keytab.
-              manual: docs/monitoring.md#alert-controllerticketexpires
+              action: Run kinit -kt KEYTAB PRINCIPAL as the controller's user, to check that the KDC responds and that the keytab is current.
+              manual: docs/security.md#an-outage-of-the-kdc
 
   - name: safe mode alerts once, and only if the active NameNode stays in it
     interval: 1m
@@ -426,7 +438,7 @@ tests:
             exp_annotations:
               summary: The active NameNode nn1 of ns is in safe mode
               description: All writes fail while the active NameNode is in safe mode. Run zkfc-rs status to see the reason.
-              manual: docs/monitoring.md#alert-hdfsactiveinsafemode
+              manual: docs/recovery.md#writes-fail-or-hang
       - {eval_time: 11m, alertname: HdfsActiveInSafeMode, exp_alerts: []}
 
   - name: a long stall alerts once, and a short stall does not alert
@@ -445,7 +457,7 @@ tests:
             exp_annotations:
               summary: The active NameNode nn1 of ns has been stalled for 30s
               description: Client requests are hanging. No failover will occur as long as the NameNode passes its health checks. Run zkfc-rs status.
-              manual: docs/monitoring.md#alert-hdfsnamenodestalled
+              manual: docs/recovery.md#writes-fail-or-hang
       - {eval_time: 5m, alertname: HdfsNameNodeStalled, exp_alerts: []}
 
   - name: an unknown number of active NameNodes neither raises the alert nor hides an outage
@@ -464,7 +476,7 @@ tests:
             exp_annotations:
               summary: No NameNode is active in nameservice ns
               description: Run zkfc-rs status.
-              manual: docs/monitoring.md#alert-hdfsnoactivenamenode
+              manual: docs/recovery.md#no-namenode-is-active
 
   - name: a restore is left unfinished
     interval: 1m
@@ -484,7 +496,7 @@ tests:
             exp_annotations:
               summary: The restore of ns has not been finished
               description: The NameNodes will start in safe mode until the restore is finished. Verify the restored files, then run journalnode restore --finish.
-              manual: docs/monitoring.md#alert-hdfsrestoreunfinished
+              manual: docs/restore.md#restore
       - {eval_time: 41m, alertname: HdfsRestoreUnfinished, exp_alerts: []}
 
   # The median changes only when a window of 5 minutes is complete.
@@ -504,7 +516,8 @@ tests:
             exp_annotations:
               summary: The journal disk on jn1:8480 is slow
               description: The JournalNode's median sync latency is 1.5s. Check the disk with iostat -x 1.
-              manual: docs/monitoring.md#alert-journalnodeslowdisk
+              action: Look for other programs that use the disk, a failing disk or a degraded RAID. Put the edits on a dedicated disk.
+              manual: docs/monitoring.md#find-the-cause-of-slow-writes
 
   - name: a damaged segment, and a segment that was replaced at once
     interval: 1m
@@ -563,7 +576,8 @@ tests:
             exp_annotations:
               summary: No failover controller is reporting the state of ns2
               description: The alerts of this nameservice cannot fire. Scrape the controllers of all nameservices, or scrape zkfc-rs observe.
-              manual: docs/monitoring.md#alert-hdfsnameservicemissing
+              action: Ignore this alert if you have removed the nameservice. It ends two hours after the last sample, even if the metrics are still missing.
+              manual: docs/monitoring.md#alerts
 
   - name: short tickets that are renewed, and a long ticket that is not
     interval: 1m
@@ -586,7 +600,8 @@ tests:
             exp_annotations:
               summary: The Kerberos ticket of jn2:8480 has not been renewed
               description: The ticket expires in 48m 0s. Check the KDC and the keytab.
-              manual: docs/monitoring.md#alert-journalnodeticketexpires
+              action: Run kinit -kt KEYTAB PRINCIPAL as the JournalNode's user, to check that the KDC responds and that the keytab is current.
+              manual: docs/security.md#an-outage-of-the-kdc
 
   - name: the ticket alerts keep firing after a day without a ticket
     interval: 1m
@@ -603,7 +618,8 @@ tests:
             exp_annotations:
               summary: The Kerberos ticket of jn1:8480 has not been renewed
               description: The ticket expires in 1s. Check the KDC and the keytab.
-              manual: docs/monitoring.md#alert-journalnodeticketexpires
+              action: Run kinit -kt KEYTAB PRINCIPAL as the JournalNode's user, to check that the KDC responds and that the keytab is current.
+              manual: docs/security.md#an-outage-of-the-kdc
       - eval_time: 26h
         alertname: ControllerTicketExpires
         exp_alerts:
@@ -611,7 +627,8 @@ tests:
             exp_annotations:
               summary: The Kerberos ticket of the controller at nn01:8029 has not been renewed
               description: The ticket expires in 1s. Check the KDC and the keytab.
-              manual: docs/monitoring.md#alert-controllerticketexpires
+              action: Run kinit -kt KEYTAB PRINCIPAL as the controller's user, to check that the KDC responds and that the keytab is current.
+              manual: docs/security.md#an-outage-of-the-kdc
 
   - name: the alerts about a NameNode fire once for both controllers, and a burst raises none
     interval: 1m
@@ -640,7 +657,8 @@ tests:
             exp_annotations:
               summary: NameNode nn1 of ns is under pressure (heap)
               description: The NameNode is short of heap, has long GC pauses, or has a full RPC queue. Run zkfc-rs status.
-              manual: docs/monitoring.md#alert-hdfsnamenodeunderpressure
+              action: For heap and gc, raise the heap of all NameNodes, and restart a standby first. For rpc-queue, zkfc-rs status names the users whose jobs make the most calls.
+              manual: docs/monitoring.md#zkfc-rs-status
       - eval_time: 12m
         alertname: HdfsBlocksMissing
         exp_alerts:
@@ -648,7 +666,7 @@ tests:
             exp_annotations:
               summary: ns has 18 missing blocks
               description: Some files cannot be read, and a NameNode that restarts may stay in safe mode. Run zkfc-rs status.
-              manual: docs/monitoring.md#alert-hdfsblocksmissing
+              manual: docs/recovery.md#blocks-are-missing
       - eval_time: 12m
         alertname: HdfsNameNodeCannotStart
         exp_alerts:
@@ -656,7 +674,7 @@ tests:
             exp_annotations:
               summary: NameNode nn2 of ns exits while it loads its namespace
               description: Do not restart the active NameNode, whose memory may hold the only usable namespace. Run zkfc-rs status.
-              manual: docs/monitoring.md#alert-hdfsnamenodecannotstart
+              manual: docs/recovery.md#a-namenode-exits-while-it-loads
       - eval_time: 12m
         alertname: HdfsObserverStopped
         exp_alerts:
@@ -664,4 +682,5 @@ tests:
             exp_annotations:
               summary: The observer nn3 of ns has stopped following the edit log
               description: Clients that read from this observer are waiting. Run zkfc-rs status.
-              manual: docs/monitoring.md#alert-hdfsobserverstopped
+              action: Stop the observer, or restore its connections to the JournalNodes.
+              manual: docs/reconfiguration.md#observers

@@ -103,7 +103,7 @@ impl ControllerSettings {
             let message = format!(
                 "{key} has no effect, because fencing by evidence has been removed. A failover from \
                  a lost host now needs self-fencing, a fencing script or an operator. Remove the \
-                 key, and see \"Decide on self-fencing\" in docs/swap.md"
+                 key, and see docs/power-loss.md"
             );
             conf.note_ignored(key, message);
         }

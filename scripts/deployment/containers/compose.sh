@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # The scenario for docs/examples/compose.yaml. Docker Compose runs the containers through podman's Docker API.
-# docs/containers.md promises a failover within this many seconds after a host is lost.
+# docs/design/containers.md promises a failover within this many seconds after a host is lost.
 HOST_LOSS_TIMEOUT=30
 
 docker() { on_node 1 docker --host unix:///run/podman/podman.sock "$@"; }

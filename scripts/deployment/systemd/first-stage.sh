@@ -23,7 +23,7 @@ case_first_stage() {
     hosts run "$host" "sed -i.original -e '/<configuration>/r /dev/stdin' -e '/self-fencing/d' $HDFS_SITE" <"$work/properties"
   done
   case_migrate
-  assert_not_logged 'autopurge|Decide on self-fencing'
+  assert_not_logged 'autopurge|docs/power-loss.md'
 }
 
 case_first_stage_tools() {

@@ -109,7 +109,7 @@ migrate() {
 }
 
 # A standby aborts if it becomes active while it still has idle connections to JournalNodes that have restarted. See
-# "JournalNode restarts" in docs/limits.md.
+# "JournalNode restarts" in docs/design/limits.md.
 has_no_stale_connection() {
   local sockets
   sockets="$(on "$1" 'ss -tnp state close-wait dport = :8485')" || return

@@ -52,7 +52,8 @@ fn try_sections(release: Release) {
 
 /// Returns the numeric and boolean defaults of Hadoop's keys, which operators copy as they are.
 fn documented_defaults() -> Result<Site> {
-    let page = fs::read_to_string(format!("{REPOSITORY}/docs/reference/configuration.md"))?;
+    let page = fs::read_to_string(format!("{REPOSITORY}/docs/reference/configuration.md"))?
+        + &fs::read_to_string(format!("{REPOSITORY}/tests/keys.md"))?;
     let row = Regex::new(r"(?m)^\| `([\w.-]+)` \| `?(\d[\w.]*|true|false)`?(?: \(\w+\))? \|")?;
     ensure!(row.find_iter(&page).count() > 50, "the format of the tables has changed");
     let mut site = Site::new();

@@ -19,7 +19,10 @@ use regex::Regex;
 use system_tests::hadoop::{Release, Site, java};
 use system_tests::process::{Launcher, PortLease, WorkDir, run_to_end};
 
-const MANUAL: &str = include_str!("../../../docs/reference/configuration.md");
+const MANUAL: &str = concat!(
+    include_str!("../../../docs/reference/configuration.md"),
+    include_str!("../../keys.md")
+);
 
 /// Values for every key that is not an address. In all lists, `|` separates the values.
 const ODD_VALUES: &str = "| |0|-1|99999999999|5s|${unset}";
@@ -183,7 +186,7 @@ fn cases() -> Result<BTreeSet<(&'static str, String)>> {
         } else if key.ends_with("bind-host") {
             lists.push((key, "|\n 127.0.0.1 |LOCALHOST|::ffff:127.0.0.1|[::ffff:127.0.0.1]"));
         } else if key.ends_with("known-hosts") {
-            // An invalid mode is one of the refusals in `docs/reference/compatibility.md`.
+            // An invalid mode is one of the refusals in `tests/behaviours.md`.
             lists.push((key, "| |ACCEPT|\n accept-new "));
         } else if key.ends_with("shell.comma") {
             // An invalid rule is such a refusal too.

@@ -20,7 +20,7 @@ const SPARE_HOSTS: [&str; 4] = ["node4", "node5", "nn03", "nn04"];
 pub(super) const START: &str = "hdfs --daemon start namenode && systemctl start zkfc-rs";
 pub(super) const STOP: &str = "systemctl stop zkfc-rs && hdfs --daemon stop namenode";
 pub(super) const RESTART: &str = "hdfs --daemon stop namenode && hdfs --daemon start namenode";
-/// Runs a check as the manual does, beside a small write. The write ends before the script does.
+/// Runs a check beside the small write that the check advises. The write ends before the script does.
 pub(super) fn with_small_write(check: &str) -> String {
     let write = "hdfs dfs -mkdir -p /.ok-to-stop; hdfs dfs -rmdir /.ok-to-stop";
     format!(

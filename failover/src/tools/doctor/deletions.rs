@@ -105,7 +105,7 @@ impl Protections {
         if let Some(failure) = &self.archiver_failure {
             findings.push(warn(
                 format!("the archiver {failure}"),
-                "correct the archiver's --snapshot options (see docs/restore.md)",
+                "correct the archiver's --snapshot options (see docs/backup.md)",
             ));
         }
         let bug = self.hadoop_version.as_deref().map(snapshot_bug_warning);
@@ -119,7 +119,7 @@ impl Protections {
                 findings.push(warn(
                     text,
                     "run `journalnode archive` with --snapshot for that \
-                    directory, or see \"Keep snapshots\" in docs/restore.md",
+                    directory, or see \"Keep snapshots\" in docs/backup.md",
                 ));
             }
         }
@@ -170,9 +170,9 @@ impl Protections {
                 format!("set fs.trash.interval. Avoid rolling snapshots: {warning}")
             }
             Some(None) => "set fs.trash.interval, and run `journalnode archive` with --snapshot \
-                DIRECTORY (see docs/restore.md)"
+                DIRECTORY (see docs/backup.md)"
                 .to_owned(),
-            None => "set fs.trash.interval, and read about snapshots in docs/restore.md".to_owned(),
+            None => "set fs.trash.interval, and read about snapshots in docs/backup.md".to_owned(),
         };
         Finding::doubtful(AREA, nameservice, text, advice)
     }

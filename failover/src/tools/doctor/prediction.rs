@@ -147,7 +147,7 @@ fn advice_without_lease(settings: &NameserviceSettings, info: &NameserviceInfo) 
         "choose one: end the fencing methods with a power fencing script; run `zkfc-rs \
          confirm-fenced` whenever the host is off; or run zkfc-rs with {SELF_FENCING}=true on all \
          NameNode hosts, which risks stale reads if a controller dies during a network partition. \
-         See \"Decide on self-fencing\" in docs/swap.md"
+         See docs/power-loss.md"
     )
 }
 

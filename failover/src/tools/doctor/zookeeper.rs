@@ -120,7 +120,7 @@ pub(super) fn autopurge_reminder() -> Finding {
     let found = "ZooKeeper does not report whether it deletes old transaction logs";
     let remedy = "make sure that every zoo.cfg sets autopurge.purgeInterval, which is off by \
                   default. With self-fencing, zkfc-rs writes every 2 s, and the logs can fill the \
-                  disk. See \"Turn on autopurge in ZooKeeper\" in docs/swap.md";
+                  disk. See docs/power-loss.md";
     Finding { remedy: Some(remedy.to_owned()), ..Finding::unknown(ENSEMBLE, "autopurge", found) }
 }
 

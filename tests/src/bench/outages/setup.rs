@@ -14,7 +14,7 @@ pub enum Setup {
     Swapped,
     /// Hadoop's daemons with `shell(/bin/true)`, the client keys and the NameNode's unit.
     HadoopAtBest,
-    /// The set-up of `docs/recommended.md`: self-fencing, the client keys and all units.
+    /// The set-up of `docs/power-loss.md`: self-fencing, the client keys and all units.
     Recommended,
 }
 

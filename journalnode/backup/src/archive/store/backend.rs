@@ -54,7 +54,7 @@ fn open_bucket(target: &str, sends_checksums: bool) -> Result<(Arc<dyn ObjectSto
     ensure!(
         !target.contains('?') && authority.is_none_or(|(user, _)| !user.contains(':')),
         "the backup location must not contain credentials, because logs and process lists would \
-         show them; see docs/restore.md for how to supply credentials"
+         show them; see docs/backup.md for how to supply credentials"
     );
     let invalid = || {
         format!("{target} is not a valid backup location: use a directory, s3://, gs:// or az://")
@@ -62,7 +62,7 @@ fn open_bucket(target: &str, sends_checksums: bool) -> Result<(Arc<dyn ObjectSto
     let url = Url::parse(target).with_context(invalid)?;
     let (scheme, root) = ObjectStoreScheme::parse(&url).ok().with_context(invalid)?;
     let options = cloud::options(&scheme)?.with_context(invalid)?;
-    let unusable = format!("the credentials for {target} cannot be used (see docs/restore.md)");
+    let unusable = format!("the credentials for {target} cannot be used (see docs/backup.md)");
     // The crypto provider is process-wide, and another module may already have installed it.
     let _ = hadoop_security::tls::crypto_provider().install_default();
     if scheme != ObjectStoreScheme::AmazonS3 {

@@ -59,7 +59,7 @@ pub(crate) async fn restore_into(
     record("is_rolling_upgrade", written.rolling_upgrade != RollingUpgrade::None);
     say("This copy is for rehearsal only. Its NameNode stays in safe mode. Do not let DataNodes \
          connect to it: they could delete all later blocks. See \"Rehearse a restore\" in \
-         docs/restore.md.");
+         docs/backup.md.");
     say("To restore the cluster, use --in-place instead of --into.");
     Ok(ToolExit::Clean)
 }

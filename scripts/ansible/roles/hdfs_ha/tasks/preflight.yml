@@ -88,7 +88,7 @@
     msg: >-
       With dfs.ha.zkfc.rs.self-fencing=true, zkfc-rs kills the active NameNode if its host is partitioned for about as long as
       ha.zookeeper.session-timeout.ms (10 s by default). zkfc-rs then also writes to ZooKeeper every 2 s, so make sure that zoo.cfg
-      sets autopurge.purgeInterval on every server. See "Decide on self-fencing" in docs/swap.md.
+      sets autopurge.purgeInterval on every server. See docs/power-loss.md.
   # `zkfc-rs doctor` has a row about autopurge only if self-fencing is on.
   when: "'zkfc-rs' in hdfs_ha_plan.change and 'autopurge' in hdfs_ha_findings | map(attribute='what')"
 
