@@ -1,6 +1,7 @@
-//! Tests of the scripts through which the systemd units read the output of `zkfc-rs`.
+//! Tests of the scripts through which the systemd units run `zkfc-rs`.
 
-use std::fs;
+use std::io::ErrorKind;
+use std::net::TcpListener;
 use std::os::unix::process::ExitStatusExt;
 use std::process::Command;
 
@@ -8,17 +9,14 @@ use rustix::process::Signal;
 
 use super::site;
 
+const BINARY: &str = env!("CARGO_BIN_EXE_zkfc-rs");
 const RELOAD: &str = include_str!("../../../scripts/package/files/reload-zkfc-rs");
 
 /// Runs `reload-zkfc-rs` for a stand-in of the controller. Returns the script's messages if it has
-/// refused the reload. `filter` is a `sed` program that changes the output of `doctor`.
-fn refusal(without: &[&str], with: &[(&str, &str)], filter: &str) -> Option<String> {
+/// refused the reload. `check` is the command that runs `zkfc-rs`.
+fn refusal(without: &[&str], with: &[(&str, &str)], check: &str) -> Option<String> {
     let config = site(without, with);
-    let program = config.path().join("zkfc-rs");
-    let binary = env!("CARGO_BIN_EXE_zkfc-rs");
-    let wrapper = format!("set -o pipefail; '{binary}' \"$@\" | /bin/sed '{filter}'");
-    fs::write(&program, wrapper).unwrap();
-    let script = RELOAD.replace("/usr/bin/zkfc-rs", &format!("/bin/bash {}", program.display()));
+    let script = RELOAD.replace("/usr/bin/zkfc-rs", check);
     let mut controller = Command::new("sleep").arg("600").spawn().unwrap();
     let mut command = Command::new("bash");
     command.args(["-c", &script, "reload", &controller.id().to_string(), "--config"]);
@@ -32,17 +30,28 @@ fn refusal(without: &[&str], with: &[(&str, &str)], filter: &str) -> Option<Stri
 }
 
 #[test]
-fn only_a_bad_setting_or_a_missing_namenode_prevents_a_reload() {
-    // 0.2.0 does not print the key, and a later release may reword the row.
-    for filter in [r#"s/,"local_namenode":[^}]*//"#, r#"s/"runs /"has /"#] {
-        // ZooKeeper is down, which is bad, but no fault of the configuration.
-        let removed_key = [("dfs.ha.zkfc.rs.exit-without-zookeeper", "true")];
-        assert_eq!(refusal(&[], &removed_key, filter), None);
+fn a_reload_contacts_no_server() {
+    let server = TcpListener::bind("127.0.0.1:0").unwrap();
+    server.set_nonblocking(true).unwrap();
+    let address = server.local_addr().unwrap().to_string();
+    let with = [
+        ("ha.zookeeper.quorum", address.as_str()),
+        ("dfs.namenode.rpc-address.ns1.nn2", &address),
+        ("dfs.namenode.shared.edits.dir", &format!("qjournal://{address}/ns1")),
+        ("dfs.ha.zkfc.rs.exit-without-zookeeper", "true"),
+    ];
+    assert_eq!(refusal(&[], &with, BINARY), None);
+    assert_eq!(server.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
+}
 
-        let text = refusal(&[], &[("ha.zookeeper.session-timeout.ms", r#"a"}"#)], filter).unwrap();
-        assert!(text.starts_with("ha.zookeeper.session-timeout.ms: "), "{text}");
-
-        let text = refusal(&["dfs.ha.namenode.id"], &[], filter).unwrap();
-        assert!(text.contains("do not assign a NameNode"), "{text}");
+#[test]
+fn a_bad_setting_a_missing_namenode_or_a_timeout_prevents_a_reload() {
+    let text = refusal(&[], &[("ha.zookeeper.session-timeout.ms", r#"a"}"#)], BINARY).unwrap();
+    assert!(text.contains("ha.zookeeper.session-timeout.ms"), "{text}");
+    for key in ["dfs.ha.namenode.id", "dfs.ha.fencing.methods"] {
+        let text = refusal(&[key], &[], BINARY).unwrap();
+        assert!(text.contains(key), "{text}");
     }
+    let text = refusal(&[], &[], "sh -c 'exit 124'").unwrap();
+    assert!(text.contains("did not finish"), "{text}");
 }

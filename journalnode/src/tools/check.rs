@@ -76,7 +76,7 @@ async fn check_node(options: &CheckArgs) -> anyhow::Result<ToolExit> {
             vec![Finding::bad(site_files::AREA, "site files", error, remedy)]
         }
     };
-    Ok(finding::report("journalnode", &findings, options.json, &[]))
+    Ok(finding::report("journalnode", &findings, options.json))
 }
 
 async fn examine(conf: &Configuration) -> Vec<Finding> {

@@ -26,7 +26,16 @@ pub(super) fn check_configuration(
     if local.and_then(|id| info.namenode(&id.namenode)).is_none_or(|it| info.needs_controller(it)) {
         findings.push(automatic_failover(settings, info));
     }
-    findings.extend(namenodes(settings));
+    findings.extend(check_settings(settings, local));
+    findings
+}
+
+/// Runs the checks that need no response from the cluster.
+pub(super) fn check_settings(
+    settings: &NameserviceSettings,
+    local: Option<&NameNodeId>,
+) -> Vec<Finding> {
+    let mut findings = namenodes(settings);
     findings.extend(missing_fencing_methods(settings));
     findings.extend(zookeeper(settings, local));
     findings

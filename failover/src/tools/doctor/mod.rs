@@ -65,9 +65,17 @@ pub(crate) struct DoctorArgs {
     /// Print one JSON object instead of a table.
     #[arg(long)]
     json: bool,
+    /// Check only whether this host's controller would accept the site files, and contact no server.
+    /// A reload through systemd runs this check first.
+    #[arg(long)]
+    site_files: bool,
 }
 
 pub(super) async fn run(context: &Context, options: &DoctorArgs) -> anyhow::Result<ToolExit> {
+    if options.site_files {
+        let findings = check_site_files(context).await;
+        return Ok(finding::report("zkfc-rs", &findings, options.json));
+    }
     let collector = context.collector(NameserviceSettings::all(&context.conf)?, Reader::Tool);
     let poll = async {
         match options.json {
@@ -95,11 +103,23 @@ pub(super) async fn run(context: &Context, options: &DoctorArgs) -> anyhow::Resu
     let skipped = configuration::skipped_nameservices(&context.conf);
     let files = site_files::check(&local_controller_conf(&context.conf));
     let findings = [files, start, foreign, skipped, examinations].concat();
-    // The script `reload-zkfc-rs` refuses a reload on a host without a NameNode.
-    let is_polled =
-        |id: &NameNodeId| snapshot.nameservices.iter().any(|ns| *ns.info.name == *id.nameservice);
-    let local = context.local().filter(is_polled).map(|id| id.to_string());
-    Ok(finding::report("zkfc-rs", &findings, options.json, &[("local_namenode", local.into())]))
+    Ok(finding::report("zkfc-rs", &findings, options.json))
+}
+
+/// Checks the settings of this host's controller and of its nameservice.
+async fn check_site_files(context: &Context) -> Vec<Finding> {
+    let mut findings = match ControllerSettings::from_conf(&context.conf) {
+        Ok(settings) => {
+            let mut own = context.nameservices.iter();
+            let own = own.find(|it| it.name == settings.local.id.nameservice);
+            let shared = own.map(|it| configuration::check_settings(it, Some(&settings.local.id)));
+            [check_settings(context, &settings).await, shared.unwrap_or_default()].concat()
+        }
+        Err(error) => vec![refusal(context, error)],
+    };
+    // The checks above record the invalid values that this check reports.
+    findings.extend(site_files::check(&local_controller_conf(&context.conf)));
+    findings
 }
 
 async fn examine(
@@ -164,25 +184,15 @@ fn may_write_leases(settings: &NameserviceSettings, view: &NameserviceSnapshot) 
 /// Checks whether the controller of this host could start; returns nothing for a host without a
 /// NameNode.
 async fn check_start(context: &Context) -> Vec<Finding> {
-    let conf = &context.conf;
-    let settings = match ControllerSettings::from_conf(conf) {
+    let settings = match ControllerSettings::from_conf(&context.conf) {
         Ok(settings) => settings,
         Err(StartFailure::NoNameservice { .. } | StartFailure::NoNameNode { .. }) => {
             return Vec::new();
         }
-        Err(error) => {
-            let subject = error.key().unwrap_or_else(|| "start".to_owned());
-            let remedy = remedy(context, &error);
-            return vec![Finding::bad(site_files::AREA, subject, error, remedy)];
-        }
+        Err(error) => return vec![refusal(context, error)],
     };
-    note_refused_daemons(&settings).await;
-    let mut findings = vec![check_port(&settings.conf, ZKFC_PORT, &settings.rpc_bind).await];
-    findings.extend(check_zookeeper_stores(context, &settings));
-    if let Err(problem) = Fencer::configured(conf, &settings.local) {
-        let remedy = "correct the fencing settings, without which the controller does not start";
-        findings.push(Finding::bad(site_files::AREA, "fencing", problem, remedy));
-    }
+    let mut findings = check_settings(context, &settings).await;
+    findings.push(check_port(&settings.conf, ZKFC_PORT, &settings.rpc_bind).await);
     if let PagesAddress::Configured(address) = &settings.http_address {
         // The controller also runs without its HTTP server.
         let port = check_port(&settings.conf, STATUS_HTTP_ADDRESS, address).await;
@@ -199,9 +209,28 @@ async fn check_start(context: &Context) -> Vec<Finding> {
     #[cfg(feature = "tls")]
     findings.extend(certificates::check(&settings));
     if let Some(kerberos) = settings.kerberos {
-        // This records an unusable `auth_to_local` rule for the check of the site files.
-        let _ = Admins::from_conf(conf, &kerberos.principal, Arc::new(NoGroups));
         findings.push(check_login(context, kerberos).await);
+    }
+    findings
+}
+
+fn refusal(context: &Context, failure: StartFailure) -> Finding {
+    let subject = failure.key().unwrap_or_else(|| "start".to_owned());
+    let remedy = remedy(context, &failure);
+    Finding::bad(site_files::AREA, subject, failure, remedy)
+}
+
+/// Checks the settings that the controller uses only after it has read the site files.
+async fn check_settings(context: &Context, settings: &ControllerSettings) -> Vec<Finding> {
+    note_refused_daemons(settings).await;
+    let mut findings = Vec::from_iter(check_zookeeper_stores(context, settings));
+    if let Err(problem) = Fencer::configured(&context.conf, &settings.local) {
+        let remedy = "correct the fencing settings, without which the controller does not start";
+        findings.push(Finding::bad(site_files::AREA, "fencing", problem, remedy));
+    }
+    if let Some(kerberos) = &settings.kerberos {
+        // This records an unusable `auth_to_local` rule for the check of the site files.
+        let _ = Admins::from_conf(&context.conf, &kerberos.principal, Arc::new(NoGroups));
     }
     findings
 }

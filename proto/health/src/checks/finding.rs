@@ -134,23 +134,17 @@ impl fmt::Display for Verdict {
     }
 }
 
-/// Prints the findings to standard output. The exit status shows whether any finding is bad. The
-/// JSON object also has the keys in `facts`.
-pub fn report(
-    program: &str,
-    findings: &[Finding],
-    as_json: bool,
-    facts: &[(&str, Value)],
-) -> ToolExit {
+/// Prints the findings to standard output. The exit status shows whether any finding is bad.
+pub fn report(program: &str, findings: &[Finding], as_json: bool) -> ToolExit {
     let is_bad = findings.iter().any(|finding| finding.verdict == Verdict::Bad);
     let exit = if is_bad { ToolExit::Found } else { ToolExit::Clean };
-    exit.after_output(program, print(findings, as_json, facts))
+    exit.after_output(program, print(findings, as_json))
 }
 
-fn print(findings: &[Finding], as_json: bool, facts: &[(&str, Value)]) -> io::Result<()> {
+fn print(findings: &[Finding], as_json: bool) -> io::Result<()> {
     let mut out = io::stdout().lock();
     match as_json {
-        true => writeln!(out, "{}", to_json(findings, facts))?,
+        true => writeln!(out, "{}", to_json(findings))?,
         false => write!(out, "{}", render(findings, OutputStyle::of_stdout()))?,
     }
     out.flush()
@@ -213,7 +207,7 @@ fn row(finding: &Finding) -> [Cell; 4] {
 }
 
 /// Returns the findings as JSON, for scripts.
-fn to_json(findings: &[Finding], facts: &[(&str, Value)]) -> Value {
+fn to_json(findings: &[Finding]) -> Value {
     let rows = findings.iter().map(|finding| {
         json!({
             "part": finding.area,
@@ -224,8 +218,7 @@ fn to_json(findings: &[Finding], facts: &[(&str, Value)]) -> Value {
         })
     });
     let all_well = !findings.iter().any(|finding| finding.verdict == Verdict::Bad);
-    let own = [("all_well", all_well.into()), ("findings", rows.collect())];
-    own.into_iter().chain(facts.iter().cloned()).collect()
+    json!({ "all_well": all_well, "findings": rows.collect::<Value>() })
 }
 
 #[cfg(test)]
@@ -278,7 +271,7 @@ What to do
 3 checked: 2 bad, 0 doubtful, 0 unknown
 ";
         assert_eq!(render(&findings, OutputStyle::default()), expected);
-        assert_eq!(to_json(&findings, &[])["all_well"], false);
+        assert_eq!(to_json(&findings)["all_well"], false);
         assert_eq!(Finding::good("names", "nn\u{1b}[2J", "").subject, "nn\\u{1b}[2J");
     }
 }
