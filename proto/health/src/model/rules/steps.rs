@@ -151,9 +151,9 @@ fn excluded(situation: &Situation<'_>, active: &NameNodeInfo, names: &[String]) 
     if journal.has_lost_writer_quorum() {
         if let Some(failing) = situation.ns.failing_beside_active() {
             return vec![advice(format!(
-                "Too many JournalNodes are excluded or empty, so the next write, edit log roll or \
-                 graceful failover will abort {}. Get {} to start first, and then run `zkfc-rs \
-                 status` again.",
+                "Too many JournalNodes are excluded or empty, so the next write, edit log roll, \
+                 `-saveNamespace` or graceful failover will abort {}. Stop the clients, and do not \
+                 save the namespace. Get {} to start, and then run `zkfc-rs status` again.",
                 brief(&active.id),
                 brief(&failing.id)
             ))];

@@ -63,6 +63,12 @@ fn no_step_stops_the_active_namenode_while_another_cannot_start() {
         assert!(stops(&alone), "{alone}");
         let beside = judged(|ns| (fail_starts(ns), fault(ns)).1).verdict;
         assert!(!stops(&beside), "{beside}");
+        let with_third = judged(|ns| {
+            ns.namenodes.push(NameNodeInfo { id: "nn3".into(), ..ns.namenodes[1].clone() });
+            fail_starts(ns);
+            fault(ns);
+        });
+        assert!(stops(&with_third.verdict), "{}", with_third.verdict);
     }
 }
 
