@@ -45,6 +45,15 @@ fn a_reload_contacts_no_server() {
 }
 
 #[test]
+fn a_value_that_harms_only_hadoop_allows_a_reload() {
+    let with = [
+        ("hadoop.http.authentication.type", "kerberos"),
+        ("hadoop.http.authentication.kerberos.endpoint.whitelist", "/overview.json"),
+    ];
+    assert_eq!(refusal(&[], &with, BINARY), None);
+}
+
+#[test]
 fn a_bad_setting_a_missing_namenode_or_a_timeout_prevents_a_reload() {
     let text = refusal(&[], &[("ha.zookeeper.session-timeout.ms", r#"a"}"#)], BINARY).unwrap();
     assert!(text.contains("ha.zookeeper.session-timeout.ms"), "{text}");

@@ -65,8 +65,8 @@ pub(crate) struct DoctorArgs {
     /// Print one JSON object instead of a table.
     #[arg(long)]
     json: bool,
-    /// Check only whether this host's controller would accept the site files, and contact no server.
-    /// A reload through systemd runs this check first.
+    /// Check only whether this host's controller would accept the site files, without contacting
+    /// Hadoop or ZooKeeper. A reload through systemd runs this check first.
     #[arg(long)]
     site_files: bool,
 }
@@ -106,7 +106,8 @@ pub(super) async fn run(context: &Context, options: &DoctorArgs) -> anyhow::Resu
     Ok(finding::report("zkfc-rs", &findings, options.json))
 }
 
-/// Checks the settings of this host's controller and of its nameservice.
+/// Checks the settings of this host's controller and of its nameservice. Automatic failover may be
+/// off for another NameNode, because the site files do not show whether that is an observer.
 async fn check_site_files(context: &Context) -> Vec<Finding> {
     let mut findings = match ControllerSettings::from_conf(&context.conf) {
         Ok(settings) => {
@@ -118,7 +119,12 @@ async fn check_site_files(context: &Context) -> Vec<Finding> {
         Err(error) => vec![refusal(context, error)],
     };
     // The checks above record the invalid values that this check reports.
-    findings.extend(site_files::check(&local_controller_conf(&context.conf)));
+    let files = site_files::check(&local_controller_conf(&context.conf));
+    // A value that harms only Hadoop's daemons must not prevent a reload.
+    findings.extend(files.into_iter().map(|finding| match finding.area == site_files::AREA {
+        true => finding,
+        false => finding.at_most(Verdict::Doubtful),
+    }));
     findings
 }
 
