@@ -5,7 +5,9 @@ use hadoop_peers::state::{Supervision, Text};
 use itertools::iproduct;
 
 use super::*;
-use crate::model::{FailedStarts, ObserverLag, OngoingFailover, Pressure, Readiness, Step};
+use crate::model::{
+    FailedStarts, NameNodeInfo, ObserverLag, OngoingFailover, Pressure, Readiness, Step,
+};
 
 const LACKING: &str = "Safe mode is ON. The reported blocks 22 needs additional 17 blocks to reach \
     the threshold 0.9990 of total blocks 40.";
