@@ -14,6 +14,7 @@ mod namenode;
 mod nameservice;
 mod prediction;
 mod pressure;
+mod progress;
 mod reports;
 mod rules;
 mod short_names;
@@ -29,14 +30,14 @@ pub use election::{
 };
 pub use host::{HostFaults, StartObstacle, StoredNamespace};
 pub use namenode::{
-    Condition, ControllerInfo, Fact, Health, LateRole, NameNodeFacts, NameNodeInfo,
-    NameNodeProgress, Readiness, SafeMode, SafeModeCause, SelfFencing, ServiceCheck, Stall,
-    StallSign,
+    Condition, ControllerInfo, Health, LateRole, NameNodeInfo, Readiness, SafeMode, SafeModeCause,
+    SelfFencing, ServiceCheck, Stall, StallSign,
 };
 pub use nameservice::{ClusterInfo, ForeignKind, ForeignNameservice, NameserviceInfo};
 pub use prediction::{Precondition, Prediction, QuorumKind, Takeover};
 pub use pressure::Pressure;
 pub(crate) use pressure::{FULL_HEAP_PERCENT, GcTime, LoadSample, PressureWatch};
+pub use progress::{Fact, NameNodeFacts, NameNodeProgress};
 pub use reports::ControllerReport;
 pub use skipped_check::SkippedCheck;
 pub use starts::{FailedStarts, StartWatch};

@@ -1,6 +1,6 @@
 //! The times within which a healthy standby or observer follows the edit log.
 
-use super::namenode::NameNodeProgress;
+use super::progress::NameNodeProgress;
 
 /// The number of tailing periods for which a NameNode may stay below a finalized segment.
 const TOLERATED_PERIODS: u64 = 3;

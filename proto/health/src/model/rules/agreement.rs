@@ -7,7 +7,8 @@ use hadoop_peers::ha_service::NameNodeState;
 use super::Situation;
 use super::names::{advice, brief, host, step};
 use super::steps::commands::{Daemon, Verb};
-use crate::model::namenode::{Fact, NameNodeInfo};
+use crate::model::namenode::NameNodeInfo;
+use crate::model::progress::Fact;
 use crate::model::verdict::Step;
 
 pub(super) struct Difference {
