@@ -66,6 +66,7 @@ impl Scanner {
 
     fn unchecked_in_command(&self, command: &str, kind: TextKind) -> Vec<String> {
         let words = command.split_whitespace().map(|word| word.trim_end_matches(['.', '"']));
+        let words = words.map(|word| word.strip_prefix("/usr/bin/").unwrap_or(word));
         let words: Vec<_> = words.skip_while(|word| KEYWORDS.contains(word)).collect();
         let mut unchecked = Vec::new();
         let mut program = None;

@@ -2,7 +2,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use hadoop_conf::keys::{
-    IPC_CLIENT_CONNECTION_MAXIDLETIME, IPC_SERVER_LISTEN_QUEUE_SIZE, IPC_SERVER_MAX_CONNECTIONS,
+    IPC_CLIENT_CONNECTION_MAXIDLETIME, IPC_SERVER_HANDLER_QUEUE_SIZE, IPC_SERVER_LISTEN_QUEUE_SIZE,
+    IPC_SERVER_MAX_CONNECTIONS,
 };
 use hadoop_conf::{ConfError, Configuration, Fallbacks, TimeUnit};
 use hadoop_ipc::server::{IdleRules, ServerOptions};
@@ -83,7 +84,7 @@ pub(super) fn rpc_options(conf: &Configuration) -> Result<ServerOptions, ConfErr
         handlers if handlers > 0 => handlers,
         _ => DEFAULT_HANDLERS,
     };
-    let queue = conf.int_or("ipc.server.handler.queue.size", 100)?.max(1);
+    let queue = conf.int_or(IPC_SERVER_HANDLER_QUEUE_SIZE, 100)?.max(1);
     let max_data_length =
         conf.int_or("ipc.maximum.data.length", defaults.max_data_length_bytes as i32)?;
     let purge_interval = conf.defaulting(|conf| {

@@ -51,5 +51,6 @@ pub const IPC_CLIENT_CONNECT_RETRY_INTERVAL: &str = "ipc.client.connect.retry.in
 pub const IPC_CLIENT_CONNECT_TIMEOUT: &str = "ipc.client.connect.timeout";
 pub const IPC_CLIENT_CONNECTION_MAXIDLETIME: &str = "ipc.client.connection.maxidletime";
 pub const IPC_CLIENT_RPC_TIMEOUT_MS: &str = "ipc.client.rpc-timeout.ms";
+pub const IPC_SERVER_HANDLER_QUEUE_SIZE: &str = "ipc.server.handler.queue.size";
 pub const IPC_SERVER_LISTEN_QUEUE_SIZE: &str = "ipc.server.listen.queue.size";
 pub const IPC_SERVER_MAX_CONNECTIONS: &str = "ipc.server.max.connections";

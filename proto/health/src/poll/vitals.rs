@@ -2,7 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use hadoop_conf::keys::{HA_TAIL_EDITS_IN_PROGRESS, SAFE_MODE_THRESHOLD};
+use hadoop_conf::keys::{
+    HA_TAIL_EDITS_IN_PROGRESS, IPC_SERVER_HANDLER_QUEUE_SIZE, SAFE_MODE_THRESHOLD,
+};
 use hadoop_conf::{Configuration, Environment};
 use hadoop_peers::namenode::{MissingBlocks, NameNodePages, StartState, Startup};
 use hadoop_peers::state::Polled;
@@ -19,7 +21,6 @@ use crate::model::{
 const SAMPLE_TTL: Duration = Duration::from_secs(5);
 
 const HANDLER_COUNT: &str = "dfs.namenode.handler.count";
-const QUEUE_SIZE_PER_HANDLER: &str = "ipc.server.handler.queue.size";
 
 /// The samples of one NameNode.
 #[derive(Default)]
@@ -94,6 +95,6 @@ pub(super) fn settings(conf: &Configuration) -> NameNodeSettings {
         tails_in_progress: conf.boolean_or(HA_TAIL_EDITS_IN_PROGRESS, false).unwrap_or(false),
         safe_mode_threshold: threshold.unwrap_or(MissingBlocks::DEFAULT_THRESHOLD),
         queue_capacity: number(HANDLER_COUNT, 10)
-            .saturating_mul(number(QUEUE_SIZE_PER_HANDLER, 100)),
+            .saturating_mul(number(IPC_SERVER_HANDLER_QUEUE_SIZE, 100)),
     }
 }

@@ -67,6 +67,8 @@ fn no_step_stops_the_active_namenode_while_another_cannot_start() {
         assert!(!stops(&beside), "{beside}");
         let with_third = judged(|ns| {
             ns.namenodes.push(NameNodeInfo { id: "nn3".into(), ..ns.namenodes[1].clone() });
+            ns.namenodes[2].readiness = Ok(Readiness::Ready);
+            ns.namenodes[2].progress.as_mut().unwrap().last_txid = Some(8);
             fail_starts(ns);
             fault(ns);
         });
