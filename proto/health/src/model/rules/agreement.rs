@@ -5,8 +5,8 @@ use hadoop_conf::majority;
 use hadoop_peers::ha_service::NameNodeState;
 
 use super::Situation;
+use super::commands::{Daemon, Verb};
 use super::names::{advice, brief, host, step};
-use super::steps::commands::{Daemon, Verb};
 use crate::model::namenode::NameNodeInfo;
 use crate::model::progress::Fact;
 use crate::model::verdict::Step;

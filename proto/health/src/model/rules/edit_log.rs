@@ -3,8 +3,8 @@
 use hadoop_peers::ha_service::NameNodeState;
 use hadoop_peers::state::{JournalNodeInfo, SyncState};
 
+use super::commands::{Daemon, Verb};
 use super::names::{advice, brief, distinct, host, step};
-use super::steps::commands::{Daemon, Verb};
 use super::{Opinion, Situation, namespace};
 use crate::model::namenode::NameNodeInfo;
 use crate::model::verdict::Step;

@@ -1,7 +1,7 @@
 //! The rules for faults that a controller has found on its NameNode's host.
 
+use super::commands::{Daemon, Verb};
 use super::names::{Commands, advice, brief, host, namenode, step};
-use super::steps::commands::{Daemon, Verb};
 use super::{HostFault, Situation, agreement, edit_log, namespace};
 use crate::model::host::StartObstacle;
 use crate::model::namenode::{Health, NameNodeInfo};

@@ -6,6 +6,7 @@ mod active;
 mod agreement;
 mod blocks;
 mod checkpoints;
+mod commands;
 mod edit_log;
 mod following;
 mod foreign;
@@ -32,8 +33,8 @@ use hadoop_peers::ha_service::NameNodeState;
 use hadoop_peers::state::{JournalQuorum, Text, list};
 use itertools::Itertools;
 
+use commands::{Daemon, Verb};
 use names::{argument, brief, host, step};
-use steps::commands::{Daemon, Verb};
 
 use super::election::Election;
 use super::namenode::NameNodeInfo;

@@ -4,8 +4,8 @@
 use hadoop_peers::state::{AccessResult, JournalNodeInfo, Supervision, Text};
 use hadoop_process::tools::shell::quote;
 
+use super::commands::{Daemon, Verb};
 use super::names::{advice, brief, host, step};
-use super::steps::commands::{Daemon, Verb};
 use super::{HostFault, Situation};
 use crate::model::host::StartObstacle;
 use crate::model::namenode::NameNodeInfo;

@@ -6,8 +6,8 @@ use hadoop_peers::ha_service::NameNodeState;
 use hadoop_peers::state::{is_restricted, list};
 use hadoop_process::tools::time::span;
 
+use super::commands::{Daemon, Verb};
 use super::names::{brief, host, step};
-use super::steps::commands::{Daemon, Verb};
 use super::{Opinion, Situation};
 use crate::model::namenode::{NameNodeInfo, SafeMode, Stall, StallSign};
 use crate::model::verdict::{Level, Step};

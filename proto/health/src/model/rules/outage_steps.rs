@@ -5,8 +5,8 @@
 
 use hadoop_peers::ha_service::NameNodeState;
 
+use super::commands::{Daemon, Verb};
 use super::names::{advice, argument, brief, namenode, step};
-use super::steps::commands::{Daemon, Verb};
 use super::{Situation, edit_log, steps};
 use crate::model::election::OngoingFailover;
 use crate::model::namenode::NameNodeInfo;

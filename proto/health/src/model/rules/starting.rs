@@ -2,8 +2,8 @@
 
 use hadoop_peers::namenode::StartupPhase;
 
+use super::commands::{Daemon, Verb};
 use super::names::{advice, brief, host, step};
-use super::steps::commands::{Daemon, Verb};
 use super::{Situation, safe_mode};
 use crate::model::namenode::NameNodeInfo;
 use crate::model::starts::FailedStarts;

@@ -1,6 +1,5 @@
 //! The repair steps that are suggested to an operator for each problem.
 
-pub(super) mod commands;
 mod missing_journal;
 
 use std::time::Duration;
@@ -16,7 +15,7 @@ use hadoop_process::tools::shell::quote;
 use hadoop_process::tools::size;
 use hadoop_process::tools::time::{span, utc};
 
-use self::commands::{Daemon, Verb};
+use super::commands::{Daemon, Verb};
 use super::names::{advice, argument, brief, distinct, host, step};
 use super::{Situation, edit_log, following, namespace, safe_mode, starting, takeover};
 use crate::model::election::FencingTest;

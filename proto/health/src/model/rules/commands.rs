@@ -15,7 +15,7 @@ const HADOOP_2_LAYOUT: i32 = -63;
 
 /// A daemon on one host.
 #[derive(Clone, Copy)]
-pub(in crate::model::rules) enum Daemon<'a> {
+pub(super) enum Daemon<'a> {
     NameNode(&'a NameNodeInfo),
     Controller(&'a NameNodeInfo),
     JournalNode(&'a JournalNodeInfo),
@@ -24,7 +24,7 @@ pub(in crate::model::rules) enum Daemon<'a> {
 /// What a command does to a daemon.
 #[derive(Clone, Copy, PartialEq, Eq, derive_more::Display)]
 #[display(rename_all = "lowercase")]
-pub(in crate::model::rules) enum Verb {
+pub(super) enum Verb {
     Start,
     Stop,
     Restart,
@@ -46,7 +46,7 @@ impl Daemon<'_> {
     }
 
     /// Only the daemon's own host counts as evidence, because a migration changes one host at a time.
-    pub(in crate::model::rules) fn supervision(self) -> Option<Supervision> {
+    pub(super) fn supervision(self) -> Option<Supervision> {
         let (reported, is_hadoop) = match self {
             Self::NameNode(node) => {
                 (node.controller.namenode_supervision, node.controller.is_hadoop())
@@ -62,7 +62,7 @@ impl Daemon<'_> {
 
 impl Situation<'_> {
     /// Returns the command that fits the daemon's host, or both forms if the host is unknown.
-    pub(in crate::model::rules) fn command(&self, daemon: Daemon<'_>, verb: Verb) -> Commands {
+    pub(super) fn command(&self, daemon: Daemon<'_>, verb: Verb) -> Commands {
         let (unit, name) = daemon.names();
         let systemd = match verb {
             Verb::ShowLog => format!("journalctl -t {unit}"),
@@ -120,12 +120,12 @@ impl Situation<'_> {
 
     /// Like [`Self::script`], for a part of a list with `&&`. Without braces, the second script
     /// would run if an earlier command fails.
-    pub(in crate::model::rules) fn grouped_script(&self, verb: Verb, name: &str) -> String {
+    pub(super) fn grouped_script(&self, verb: Verb, name: &str) -> String {
         let command = self.script(verb, name);
         if self.is_hadoop_2().is_some() { command } else { format!("{{ {command}; }}") }
     }
 
-    pub(in crate::model::rules) fn datanode_status(&self) -> String {
+    pub(super) fn datanode_status(&self) -> String {
         self.script_status("datanode")
     }
 
