@@ -48,7 +48,8 @@ async function compare(page, state, address) {
   const active = shown?.namenodes.filter((node) => node.state === 'active') ?? [];
   if (state !== 'hostile') check(state, active.every((node) => headline.includes(`${node.id} is active.`)), `${headline} does not name the active NameNode`);
   check(state, (await page.locator('main :is(img, script, iframe, object)').count()) === 0, 'a name has become markup');
-  check(state, (await page.locator('main code:not(.command > *)').count()) === 0, 'backticks have become markup');
+  check(state, (await page.locator('main :is(table, .pause) code').count()) === 0, 'backticks in a name or a reason have become markup');
+  if (state !== 'hostile') check(state, !(await page.locator('main').innerText()).includes('`'), 'a text shows raw backticks');
   check(state, (await page.evaluate(() => document.getAnimations().length)) === 0, 'something moves');
 }
 

@@ -111,7 +111,7 @@ export const VARIANTS = {
       for (const node of ns.namenodes) Object.assign(node, { healthy: null, ready: null, controller_java: true, fencing: [] });
     },
     texts: {
-      '.unchecked': [/^Not checked/, /Only the HDFS superuser/, /servers are Routers/, /run `zkfc-rs check-fence` on/],
+      '.unchecked': [/^Not checked/, /Only the HDFS superuser/, /servers are Routers/, /run zkfc-rs check-fence on/],
       [fenced(1)]: [/^not tested\s+Hadoop's ZKFC does not test fencing$/], [health(1)]: [/^not checked$/],
     },
     counts: { '.is-ok': 1, '.unchecked li': 3, 'table .mark': 0, '.history': 0 },
@@ -126,7 +126,7 @@ export const VARIANTS = {
     },
     texts: {
       [cell('NameNodes', 2, 'Role')]: [/^\s*access denied/], [journalState(1)]: [/^\s*access denied/], [journalState(2)]: [/^\s*no response/],
-      '.unchecked li': [/^<img src=x> `<img src=x>` and an unmatched ` backtick$/],
+      '.unchecked li': [/^<img src=x> <img src=x> and an unmatched ` backtick$/], '.unchecked code': [/^<img src=x>$/],
     },
     counts: { 'main img': 0 },
   },
@@ -193,10 +193,10 @@ export const VARIANTS = {
     base: 'paused',
     patch(ns) {
       Object.assign(ns.election.paused, { why: LONG_REASON, at_ms: Date.UTC(2026, 10, 25, 2, 27, 7) });
-      ns.verdict.steps[0].text = 'Text with `backticks` stays text.';
+      ns.verdict.steps[0].text = 'A step names a `command`.';
     },
-    texts: { '.verdict + .pause': [/ann@nn01/, /2026-11-25 02:27:07 UTC/], '.steps li': [/^Text with `backticks` stays text\./] },
-    counts: { 'main code:not(.command > *)': 0 },
+    texts: { '.verdict + .pause': [/ann@nn01/, /2026-11-25 02:27:07 UTC/, /`rm -rf`/], '.steps li': [/^A step names a command\./] },
+    counts: { 'main code:not(.command > *)': 1 },
     async verify(page, check) {
       check((await page.locator('main').innerText()).includes(LONG_REASON), 'the reason is not shown whole');
     },
