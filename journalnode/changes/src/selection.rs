@@ -31,8 +31,11 @@ struct Exclusions {
 
 impl Exclusions {
     fn new(patterns: &[String]) -> Result<Self> {
-        let (paths, names): (Vec<_>, Vec<_>) =
-            patterns.iter().cloned().partition(|it| it.contains('/'));
+        let patterns = patterns.iter().map(|it| match it.split_once('/') {
+            Some((name, "")) if !name.is_empty() => name.to_owned(),
+            _ => it.clone(),
+        });
+        let (paths, names): (Vec<_>, Vec<_>) = patterns.partition(|it| it.contains('/'));
         let is_name = |name: &String| !["", ".", ".."].contains(&name.as_str());
         ensure!(
             names.iter().all(is_name),

@@ -65,6 +65,7 @@ fn an_operation_is_excluded_only_with_all_of_its_paths() {
         ("--exclude /data", &[3, 4, 5][..]),
         ("--exclude /data --exclude /all", &[4, 5]),
         ("/data --exclude sal*", &[2, 3]),
+        ("/data --exclude sal*/", &[2, 3]),
         ("/data --exclude {all,part}", &[1, 2]),
         ("/data --exclude ales", &[1, 2, 3]),
         ("/data --exclude /data/*/x", &[2, 3]),
