@@ -259,7 +259,7 @@ impl HistoryObserver {
                     session.close().await;
                 }
                 Err(_) => {
-                    records.into_iter().for_each(|it| drop(inputs.send(Input::Unwritten(it))))
+                    records.into_iter().for_each(|it| drop(inputs.send(Input::Unwritten(it))));
                 }
             }
         }));

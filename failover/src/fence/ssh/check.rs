@@ -48,7 +48,7 @@ impl Check {
             let subject = format!("key {}", file.display());
             match public_key(file).await {
                 Ok(Some(public)) => {
-                    self.good(&subject, public.split(' ').next().unwrap_or_default())
+                    self.good(&subject, public.split(' ').next().unwrap_or_default());
                 }
                 Ok(None) => {
                     let remedy = "check the load on this host, and test again";

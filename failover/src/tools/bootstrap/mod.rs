@@ -119,6 +119,7 @@ pub(super) async fn run(
     }
     let hadoop = Hadoop { program: &options.hdfs, settings: &settings, generic };
     let federation = Federation { context, survey: &survey, requested: options.cluster_id.clone() };
+    let had_namespace = was_interrupted(&directories)?.is_none();
     obtain_namespace(&survey, &federation, &directories, &hadoop).await?;
     let (spent, is_confirmed, failed_starts) = tokio::join!(
         survey.lock(LockChange::Spend),
@@ -129,7 +130,8 @@ pub(super) async fn run(
     if let Err(error) = spent {
         log(format_args!("skipping the znode check: {error:#}"));
     }
-    let state = match (is_confirmed?, failed_starts) {
+    // The failed starts say nothing about a namespace that was just copied.
+    let state = match (is_confirmed?, failed_starts.filter(|_| had_namespace)) {
         (_, Some(failed)) => format!(
             ", but {failed}. Do not restart the active NameNode. For the next steps, run `zkfc-rs status`"
         ),

@@ -49,7 +49,8 @@ pub(super) fn steps(situation: &Situation<'_>, node: &NameNodeInfo) -> Vec<Step>
     let read_log = advice(format!(
         "Read the end of the log of {id} on {}, because {}. `OutOfMemoryError` means that the heap \
          is too small. Without that error, `Encountered exception on operation` or `Error \
-         replaying edit log` means that an edit cannot be replayed.",
+         replaying edit log` means that an edit cannot be replayed, and `Failed to load image` \
+         that the fsimage is damaged.",
         brief(host(&node.address)),
         failed.describe(&id),
     ));
