@@ -173,7 +173,7 @@ impl Model {
 
     fn run(&mut self, host: &str, command: &str) -> Result<()> {
         // The model's NameNodes do not report their release, so a step has the forms of both.
-        match command.split(" || ").next().unwrap_or(command) {
+        match command.split(" || ").next().unwrap_or(command).trim_start_matches("{ ") {
             "systemctl start journalnode" => {
                 self.journalnodes[position(&QUORUM, host)?].is_stopped = false
             }
