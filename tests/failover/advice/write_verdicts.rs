@@ -48,8 +48,9 @@ fn stop_two_journalnodes(console: &mut Console) -> Result<()> {
     QUORUM[..2].iter().try_for_each(|node| console.hosts.kill(node, UserProcess::JournalNode))?;
     console.repeat("client", &format!("{PAGE} | grep -q '\"writes\":\"impossible\"'"))?;
     expect(console, "journalnode status", &["NO QUORUM", "HDFS cannot write"])?;
-    let starts = ["node1:  systemctl start journalnode", "node2:  systemctl start journalnode"];
-    expect(console, "zkfc-rs status", &["HDFS cannot write", starts[0], starts[1]])?;
+    let starts =
+        ["node1", "node2"].map(|it| format!("{it}, with systemd:  systemctl start journalnode"));
+    expect(console, "zkfc-rs status", &["HDFS cannot write", &starts[0], &starts[1]])?;
     console.run_on(&QUORUM[..2], "systemctl start journalnode")?;
     // The active NameNode aborts at its next write if it has excluded both nodes.
     wait_until("a healthy cluster", WAIT_TIMEOUT, || {
@@ -72,7 +73,7 @@ fn power_off_two_hosts(console: &mut Console) -> Result<()> {
     let steps = ["1. Power off", "2. Only after", "confirm-fenced", "3. node1 and nn0"];
     let progress = ["and node1 have not responded", "is standby"];
     let status = expect(console, "zkfc-rs status", &[&progress[..], &steps].concat())?;
-    ensure!(!status.contains("on node1:") && !status.contains("  4. "), "{status}");
+    ensure!(!status.contains("on node1") && !status.contains("  4. "), "{status}");
     let doctor = [&["Other advice", "-formatZK", "What to do now"], &steps[..]].concat();
     expect(console, "zkfc-rs doctor", &doctor)?;
     let confirm = status.lines().find_map(|line| line.split_once("on any host:  "));
