@@ -25,8 +25,12 @@ use crate::zookeeper::{SessionId, ZooKeeperLock, ZooKeeperSession};
 /// The time for which an exiting controller waits for a failover record to be written.
 const FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// The minimum interval between two sessions that are opened only for the history.
-const OWN_SESSION_INTERVAL: Duration = Duration::from_secs(10);
+/// The wait before a session is opened only for the history. Each attempt costs ZooKeeper several
+/// syncs, which on a slow disk would delay the failover that follows a failed promotion.
+const OWN_SESSION_DELAY: Duration = Duration::from_secs(60);
+
+/// The interval between further attempts to open such a session.
+const OWN_SESSION_INTERVAL: Duration = Duration::from_secs(600);
 
 /// The maximum number of failover records that are queued for writing.
 const MAX_UNWRITTEN: usize = 16;
@@ -42,7 +46,7 @@ pub(super) struct HistoryObserver {
     inputs: Inputs,
     lock: Arc<ZooKeeperLock>,
     latest: SharedSnapshot,
-    /// The time at which a session was last opened only for the history.
+    /// The time from which a session may be opened only for the history.
     own_session_at: Option<Instant>,
     recorder: Recorder,
     outage: OutageTracker,
@@ -235,6 +239,7 @@ impl HistoryObserver {
 
     /// Writes the queued failovers to the history.
     pub(super) fn write(&mut self, session: &ZooKeeperSession) {
+        self.own_session_at = None;
         if self.unwritten.is_empty() {
             return;
         }
@@ -245,11 +250,13 @@ impl HistoryObserver {
     /// Writes the queued failovers while the controller is out of the election, and so has no
     /// session. A failed promotion may have aborted the last NameNode.
     pub(super) fn write_in_own_session(&mut self) {
-        let is_due = self.own_session_at.is_none_or(|at| at.elapsed() >= OWN_SESSION_INTERVAL);
-        if self.unwritten.is_empty() || !is_due {
+        let now = Instant::now();
+        if self.unwritten.is_empty()
+            || now < *self.own_session_at.get_or_insert(now + OWN_SESSION_DELAY)
+        {
             return;
         }
-        self.own_session_at = Some(Instant::now());
+        self.own_session_at = Some(now + OWN_SESSION_INTERVAL);
         let (lock, inputs) = (Arc::clone(&self.lock), self.inputs.clone());
         let records = std::mem::take(&mut self.unwritten);
         self.writing = Some(task::spawn(async move {
