@@ -20,6 +20,19 @@ const SPARE_HOSTS: [&str; 4] = ["node4", "node5", "nn03", "nn04"];
 pub(super) const START: &str = "hdfs --daemon start namenode && systemctl start zkfc-rs";
 pub(super) const STOP: &str = "systemctl stop zkfc-rs && hdfs --daemon stop namenode";
 pub(super) const RESTART: &str = "hdfs --daemon stop namenode && hdfs --daemon start namenode";
+pub(super) const OBSERVE: &str = "echo Y | hdfs haadmin -transitionToObserver --forcemanual nn3";
+
+/// Adds the NameNode nn3, and lets it become an observer.
+pub(super) const OBSERVER_SETTINGS: [(&str, &str); 7] = [
+    ("dfs.ha.namenodes.nsd1907", "nn1,nn2,nn3"),
+    ("dfs.namenode.rpc-address.nsd1907.nn3", "nn03:8020"),
+    ("dfs.namenode.http-address.nsd1907.nn3", "nn03:50070"),
+    ("dfs.namenode.state.context.enabled", "true"),
+    ("dfs.ha.tail-edits.in-progress", "true"),
+    ("dfs.ha.tail-edits.period", "0ms"),
+    ("dfs.ha.tail-edits.period.backoff-max", "10s"),
+];
+
 /// Runs a check beside the small write that the check advises. The write ends before the script does.
 pub(super) fn with_small_write(check: &str) -> String {
     let write = "hdfs dfs -mkdir -p /.ok-to-stop; hdfs dfs -rmdir /.ok-to-stop";

@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use system_tests::cluster::{NAMENODES, QUORUM};
 use system_tests::process::WorkDir;
 
-use super::console::{Console, RESTART, START, STOP, WAIT_TIMEOUT};
+use super::console::{Console, OBSERVE, OBSERVER_SETTINGS, RESTART, START, STOP, WAIT_TIMEOUT};
 
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(3);
 const FENCING: &str = "dfs.ha.fencing.methods";
@@ -111,17 +111,7 @@ fn a_rolling_upgrade_with_sshfence() {
 #[ignore = "slow: see tests/release-steps.txt"]
 fn hadoop_3_has_an_observer_with_and_without_a_controller() {
     const AUTOMATIC: &str = "dfs.ha.automatic-failover.enabled";
-    const OBSERVE: &str = "echo Y | hdfs haadmin -transitionToObserver --forcemanual nn3";
-    let settings = [
-        ("dfs.ha.namenodes.nsd1907", "nn1,nn2,nn3"),
-        ("dfs.namenode.rpc-address.nsd1907.nn3", "nn03:8020"),
-        ("dfs.namenode.http-address.nsd1907.nn3", "nn03:50070"),
-        ("dfs.namenode.state.context.enabled", "true"),
-        ("dfs.ha.tail-edits.in-progress", "true"),
-        ("dfs.ha.tail-edits.period", "0ms"),
-        ("dfs.ha.tail-edits.period.backoff-max", "10s"),
-    ];
-    check("observer", &settings, |console| {
+    check("observer", &OBSERVER_SETTINGS, |console| {
         let observe = |console: &mut Console| {
             console.dfsadmin("nn03", "-safemode wait")?;
             console.run("client", OBSERVE)?;

@@ -9,7 +9,7 @@ use system_tests::cluster::{NAMENODES, QUORUM, UserProcess};
 use system_tests::lab::PacketFilter;
 use system_tests::process::{WorkDir, wait_until};
 
-use super::console::{Console, START, STOP, WAIT_TIMEOUT};
+use super::console::{Console, OBSERVE, OBSERVER_SETTINGS, START, STOP, WAIT_TIMEOUT};
 
 const STOP_NAMENODE: &str = "hdfs --daemon stop namenode";
 const START_NAMENODE: &str = "hdfs --daemon start namenode";
@@ -198,22 +198,13 @@ fn lasting_pressure_is_reported_and_only_the_command_names_users() {
 #[test]
 #[ignore = "slow: see tests/release-steps.txt"]
 fn hadoop_3_has_an_observer_that_stops_following() {
-    let settings = [
-        ("dfs.ha.namenodes.nsd1907", "nn1,nn2,nn3"),
-        ("dfs.namenode.rpc-address.nsd1907.nn3", "nn03:8020"),
-        ("dfs.namenode.http-address.nsd1907.nn3", "nn03:50070"),
-        ("dfs.namenode.state.context.enabled", "true"),
-        ("dfs.ha.tail-edits.in-progress", "true"),
-        ("dfs.ha.tail-edits.period", "0ms"),
-        ("dfs.ha.tail-edits.period.backoff-max", "10s"),
-    ];
     WorkDir::run("failover.namenode_states.observer", |root| {
         let mut console = Console::create(root)?;
-        settings.iter().try_for_each(|(key, value)| console.set(key, value))?;
+        OBSERVER_SETTINGS.iter().try_for_each(|(key, value)| console.set(key, value))?;
         console.set_up(&QUORUM)?;
         console.run("nn03", &format!("zkfc-rs bootstrap && {START}"))?;
         console.dfsadmin("nn03", "-safemode wait")?;
-        console.run("client", "echo Y | hdfs haadmin -transitionToObserver --forcemanual nn3")?;
+        console.run("client", OBSERVE)?;
         await_no_problem(&console)?;
         let mut filter = PacketFilter::default();
         for node in QUORUM {
