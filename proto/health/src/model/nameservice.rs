@@ -73,8 +73,8 @@ pub struct NameserviceInfo {
     /// Whether the roles and the JournalNodes may have been read on both sides of a transition, so
     /// that only another poll can show a fault.
     pub may_be_in_transition: bool,
-    /// The pause of automatic failover that the active NameNode's controller remembers. Another
-    /// controller may have been without a session when the pause ended.
+    /// The pause of automatic failover that the controllers remember. It is shown while ZooKeeper
+    /// cannot be read.
     pub remembered_pause: Option<Pause>,
     /// The estimated start of the current write outage.
     pub down_since_ms: Option<u64>,
