@@ -11,11 +11,10 @@ use hadoop_peers::state::{
 };
 
 use super::election::{Election, Failover, OngoingFailover, Pause};
-use super::namenode::{Health, LateRole, NameNodeInfo, Readiness};
+use super::namenode::{Health, LateRole, NameNodeInfo};
 use super::prediction::{Precondition, Prediction};
 use super::short_names::{distinct, host};
 use super::skipped_check::SkippedCheck;
-use super::starts::FailedStarts;
 use super::tailing::{CHECKPOINT_TIMEOUT_MS, TailingDelay, TailingPolicy};
 use super::verdict::Verdict;
 use super::vitals::describe_startup;
@@ -123,16 +122,10 @@ impl NameserviceInfo {
 
     /// Returns a NameNode whose starts fail while another NameNode is active. No step may then stop
     /// the active NameNode, because an edit that one NameNode cannot replay stops every start.
-    /// A ready standby that has passed that edit holds the namespace too.
+    /// A third NameNode is no exception, because it stays ready while it is stuck before that edit.
     pub(crate) fn failing_beside_active(&self) -> Option<&NameNodeInfo> {
         self.active().filter(|_| !self.has_unfinished_restore)?;
-        let is_passed = |failed: FailedStarts| {
-            self.namenodes.iter().filter(|it| it.is(NameNodeState::Standby)).any(|standby| {
-                standby.readiness == Ok(Readiness::Ready)
-                    && standby.known_progress().last_txid > failed.furthest.replayed_txid()
-            })
-        };
-        self.namenodes.iter().find(|it| it.vitals.failed_starts.is_some_and(|it| !is_passed(it)))
+        self.namenodes.iter().find(|node| node.vitals.failed_starts.is_some())
     }
 
     /// Returns the evidence that this host's settings lead to other servers than the daemons use.

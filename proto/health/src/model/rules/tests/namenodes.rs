@@ -72,7 +72,7 @@ fn no_step_stops_the_active_namenode_while_another_cannot_start() {
             fail_starts(ns);
             fault(ns);
         });
-        assert!(stops(&with_third.verdict), "{}", with_third.verdict);
+        assert!(!stops(&with_third.verdict), "{}", with_third.verdict);
     }
 }
 
