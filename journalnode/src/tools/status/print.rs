@@ -145,6 +145,9 @@ fn headline(status: &QuorumStatus, style: OutputStyle) -> String {
 fn row(node: &JournalNodeInfo) -> [Cell; 13] {
     let state = match node.state {
         _ if denial(node).is_some() => "not checked".into(),
+        Err(PollError { kind: PollErrorKind::Failed | PollErrorKind::Busy, .. }) => {
+            Cell::state("unknown", Tone::Bad)
+        }
         Err(_) => Cell::state("unreachable", Tone::Bad),
         Ok(state) => {
             let tone = match state {
@@ -377,6 +380,21 @@ mod tests {
         assert_eq!(text.matches("not authorized").count(), 1, "{text}");
         assert!(!text.contains("NO QUORUM") && !text.contains("unreachable"), "{text}");
         assert_eq!(exit(&[denied]), ToolExit::Failed);
+    }
+
+    #[test]
+    fn a_node_that_responds_with_an_error_is_not_called_unreachable() {
+        use PollErrorKind::{Busy, Failed, Refused, Silent};
+        for (kind, state) in [
+            (Failed, "unknown"),
+            (Busy, "unknown"),
+            (Refused, "unreachable"),
+            (Silent, "unreachable"),
+        ] {
+            let text = render(&status(vec![failed(kind, "the cause")]), OutputStyle::default());
+            assert!(text.contains(&format!("node2:8485  {state}")), "{text}");
+            assert!(text.contains("the cause"), "{text}");
+        }
     }
 
     #[test]
