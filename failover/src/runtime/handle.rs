@@ -76,8 +76,7 @@ impl ControllerHandle {
 
     /// Tells the history why the pending health check has no response yet.
     pub(crate) fn set_silence_cause(&self, cause: Option<SilenceCause>) {
-        // `change` would make a stalled event loop look alive.
-        self.latest.read().silence_cause = cause;
+        self.latest.set_silence_cause(cause);
     }
 
     /// Reports a health check timeout to the engine.

@@ -1,9 +1,10 @@
+use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
 
 use hadoop_health::model::{OngoingFailover, Phases};
 use hadoop_process::tools::time::now_ms;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::recorder::{Recorder, Timeline};
@@ -77,7 +78,12 @@ impl SharedSnapshot {
         change(&mut snapshot);
     }
 
-    pub(super) fn read(&self) -> MutexGuard<'_, Snapshot> {
+    /// Unlike `change`, keeps the snapshot's time, so a stalled event loop does not look alive.
+    pub(super) fn set_silence_cause(&self, cause: Option<SilenceCause>) {
+        self.0.lock().silence_cause = cause;
+    }
+
+    pub(super) fn read(&self) -> impl Deref<Target = Snapshot> {
         self.0.lock()
     }
 }

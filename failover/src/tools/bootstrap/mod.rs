@@ -119,19 +119,20 @@ pub(super) async fn run(
     }
     let hadoop = Hadoop { program: &options.hdfs, settings: &settings, generic };
     let federation = Federation { context, survey: &survey, requested: options.cluster_id.clone() };
-    let had_namespace = was_interrupted(&directories)?.is_none();
-    obtain_namespace(&survey, &federation, &directories, &hadoop).await?;
+    let is_new = obtain_namespace(&survey, &federation, &directories, &hadoop).await?;
+    // The failed starts say nothing about a namespace that was just copied.
+    let failed_starts =
+        async { if is_new { None } else { start_check::failed_starts(&survey).await } };
     let (spent, is_confirmed, failed_starts) = tokio::join!(
         survey.lock(LockChange::Spend),
         start_check::check(&survey, context.credentials()),
-        start_check::failed_starts(&survey),
+        failed_starts,
     );
     // A ZooKeeper outage must not keep a NameNode from starting.
     if let Err(error) = spent {
         log(format_args!("skipping the znode check: {error:#}"));
     }
-    // The failed starts say nothing about a namespace that was just copied.
-    let state = match (is_confirmed?, failed_starts.filter(|_| had_namespace)) {
+    let state = match (is_confirmed?, failed_starts) {
         (_, Some(failed)) => format!(
             ", but {failed}. Do not restart the active NameNode. For the next steps, run `zkfc-rs status`"
         ),
@@ -144,18 +145,18 @@ pub(super) async fn run(
     Ok(ToolExit::Clean)
 }
 
+/// Formats or copies a namespace unless the directories have one. Returns whether they had none.
 async fn obtain_namespace(
     survey: &Survey<'_>,
     federation: &Federation<'_>,
     directories: &Directories,
     hadoop: &Hadoop<'_>,
-) -> Result<()> {
+) -> Result<bool> {
     let mut awaited = String::new();
     let mut failures = 0;
-    loop {
-        if was_interrupted(directories)?.is_none() {
-            return Ok(());
-        }
+    let mut was_missing = false;
+    while was_interrupted(directories)?.is_some() {
+        was_missing = true;
         let (lock, journals, peers) = tokio::join!(
             survey.lock(LockChange::None),
             survey.journals(),
@@ -163,7 +164,7 @@ async fn obtain_namespace(
         );
         let peer = peers.into_iter().next();
         // Check the directories again, because the queries may have taken seconds.
-        let Some(was_interrupted) = was_interrupted(directories)? else { return Ok(()) };
+        let Some(was_interrupted) = was_interrupted(directories)? else { break };
         let step = match lock {
             Ok(lock) => next_step(Facts { was_interrupted, peer, lock, journals }),
             Err(error) => Step::Wait(format!("waiting for {error:#}")),
@@ -192,6 +193,7 @@ async fn obtain_namespace(
             sleep(POLL_INTERVAL).await;
         }
     }
+    Ok(was_missing)
 }
 
 async fn cluster_id_step(federation: &Federation<'_>) -> ClusterIdStep {
