@@ -64,20 +64,22 @@ impl<'a> Commands<'a> {
     }
 
     /// Returns the steps of docs/swap.md for this cluster.
-    pub fn ladder(&self, page: &str) -> String {
+    pub fn migration_steps(&self, page: &str) -> String {
         format!(
-            "To follow the steps of docs/swap.md, run `cd {}` and then:
+            "These are the steps of docs/swap.md for this cluster. Its hosts have no packages, so a host
+starts Hadoop's daemons if the file HOST/java exists, and otherwise the new daemons.
 
-1  bin/zkfc-rs observe --listen 0.0.0.0:8029      # serves the overview at {page}
-2  mkdir backup; bin/journalnode archive --to backup --once
-3  bin/node1 hdfs --daemon stop journalnode; rm node1/java; bin/node1 hdfs --daemon start journalnode
-   bin/hdfs dfsadmin -rollEdits; bin/journalnode status
-4  repeat step 3 on node2 and node3
-5  bin/nn02 hdfs --daemon stop zkfc; rm nn02/java; bin/nn02 hdfs --daemon start zkfc
-6  bin/hdfs haadmin -failover nn1 nn2; then repeat step 5 on nn01
+   cd {}
+1  bin/journalnode status; bin/zkfc-rs status
+2  bin/node1 journalnode ok-to-stop --wait
+   bin/node1 hdfs --daemon stop journalnode; rm node1/java; bin/node1 hdfs --daemon start journalnode
+   Repeat `bin/journalnode status` until the node is in sync. Then do the same on node2 and node3.
+3  bin/nn02 hdfs --daemon stop zkfc; rm nn02/java; bin/nn02 hdfs --daemon start zkfc
+   When `bin/zkfc-rs status` shows the new controller, run `bin/hdfs haadmin -failover nn1 nn2`.
+   Then repeat the first line on nn01.
 
-A host starts Hadoop's daemons if the file HOST/java exists. To roll back, use `touch` instead \
-of `rm`.",
+To roll back, follow docs/swap.md, and use `touch` instead of `rm`.
+`bin/zkfc-rs observe --listen 0.0.0.0:8029` serves the overview at {page}",
             self.folder.display()
         )
     }

@@ -118,7 +118,7 @@ impl Tour {
             "\nnn1 is active. The cluster is still running; `scripts/quickstart --stop` shuts it \
              down.\n"
         );
-        println!("{}", commands.ladder(&format!("http://{page}")));
+        println!("{}", commands.migration_steps(&format!("http://{page}")));
         Self { folder: folder.to_owned(), hosts }.stay()
     }
 
