@@ -289,7 +289,7 @@ groups:
       - alert: JournalNodeTicketExpires
         expr: >-
           (journalnode_ticket_end_timestamp_seconds > 0) - time()
-          < clamp(0.4 * max_over_time((journalnode_ticket_end_timestamp_seconds - time())[1d:1m]), 60, 3600)
+          < clamp_min(clamp_max(0.4 * max_over_time((journalnode_ticket_end_timestamp_seconds - time())[1d:1m]), 3600), 60)
         for: 10m
         labels: {severity: critical}
         annotations:
@@ -301,7 +301,7 @@ groups:
       - alert: ControllerTicketExpires
         expr: >-
           (zkfc_ticket_end_timestamp_seconds > 0) - time()
-          < clamp(0.4 * max_over_time((zkfc_ticket_end_timestamp_seconds - time())[1d:1m]), 60, 3600)
+          < clamp_min(clamp_max(0.4 * max_over_time((zkfc_ticket_end_timestamp_seconds - time())[1d:1m]), 3600), 60)
         for: 10m
         labels: {severity: critical}
         annotations:
