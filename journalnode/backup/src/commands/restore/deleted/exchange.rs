@@ -13,8 +13,8 @@ use crate::restore::deleted::planner::{Action, Exchange, Listings, is_marker};
 pub(super) fn print_effects(exchange: &Exchange, limit: usize) {
     if exchange.impossible.is_empty() {
         print_list(
-            "These directories get their old owners and permissions, which then apply to the later \
-             files too:",
+            "These directories get their old owners and permissions back, which also control access \
+             to the newer files in them. An empty copy of each remains in a hidden directory:",
             limit,
             exchange.reverted_directories().map(|it| quote(it)),
         );
