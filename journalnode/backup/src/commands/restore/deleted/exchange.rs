@@ -14,7 +14,8 @@ pub(super) fn print_effects(exchange: &Exchange, limit: usize) {
     if exchange.impossible.is_empty() {
         print_list(
             "These directories get their old owners and permissions back, which also control access \
-             to the newer files in them. An empty copy of each remains in a hidden directory:",
+             to the newer files in them. Each recreated directory moves to a hidden directory, \
+             together with the files in it that you replace:",
             limit,
             exchange.reverted_directories().map(|it| quote(it)),
         );
