@@ -4,7 +4,7 @@
 use std::thread::sleep;
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, bail, ensure};
 use system_tests::cluster::UserProcess;
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::{JournalNodeKind, Release, Site, Version};
@@ -67,7 +67,9 @@ fn miss_a_rollback(name: &str, mut settings: Site, journalnodes: JournalNodeKind
         ensure!(status.contains("DIVERGED") && status.contains("stop nn2 now"), "{status}");
         // Any other command, such as a start of the controller, could promote nn2.
         let commands: Vec<_> = status.lines().filter(|line| line.starts_with("     on ")).collect();
-        ensure!(matches!(commands[..], [only] if only.contains("stop namenode")), "{status}");
+        let [script, unit] = commands[..] else { bail!("{status}") };
+        ensure!(script.ends_with("stop namenode"), "{status}");
+        ensure!(unit.ends_with("systemctl stop hdfs-ha-namenode"), "{status}");
 
         site.hosts.start_controller("nn02", Rust)?;
         await_refused_takeover(&site)?;
