@@ -38,6 +38,25 @@ fn nothing_is_recovered_next_to_newer_files_without_a_choice() {
     });
 }
 
+/// The files are older than the edits that a recovery reads, so only its marks show their state.
+#[test]
+fn a_repeated_recovery_knows_which_copies_are_complete() {
+    WorkDir::run("failover.restore.old_copies", |root| {
+        let site = Accident::prepare_with_clocks(root, Site::new())?;
+        replay(&site, "/old", "create /closed/f c; create /open/f o; reopen /open/f p")?;
+        // An append has no time, so a later edit has to show its age.
+        replay(&site, "/old", "mkdir /later")?;
+        site.set_clocks(3 * 24 * 3600)?;
+        replay(&site, "/old", "snapshot /.snapshot/s; rm /closed; rm /open")?;
+        let apply = |name| format!("{DELETED} /old/{name} --apply --yes");
+        run(&site, &apply("closed"), 0, "are in place")?;
+        run(&site, &apply("open"), 1, "Missing or incomplete: 1 path")?;
+        replay(&site, "/old", "unsnapshot /.snapshot/s")?;
+        run(&site, &apply("closed"), 0, "already been recovered")?;
+        run(&site, &apply("open"), 1, "Missing or incomplete: 1 path").map(drop)
+    });
+}
+
 /// Returns the transactions of the steps that are marked with `!`.
 fn replay(site: &Accident, root: &str, steps: &str) -> Result<String> {
     site.hosts.client().call(&["replay", URI, root, steps])

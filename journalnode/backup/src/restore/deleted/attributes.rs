@@ -7,6 +7,9 @@ use journalnode_log::editlog::operation::AttributeChange;
 /// The modification time that a recovery briefly gives the copy of an incomplete file. Once the
 /// snapshot has expired, this edit may be the only evidence that the file was open, because the
 /// file may have been opened before the oldest edit that is read or archived.
+///
+/// Each staging directory gets the mark too. Version 0.2.0 sets no marks, so a copy without a mark
+/// is known to be complete only if it comes from a marked directory.
 pub(super) const INCOMPLETE_MARK_MS: u64 = 99_999_999_999_999;
 
 /// The name of the erasure coding policy that selects replication.

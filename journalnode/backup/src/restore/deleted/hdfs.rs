@@ -276,9 +276,13 @@ impl RunningHdfs {
     }
 
     /// Creates a directory that only this user can enter, or continues with an existing one.
+    /// The directory gets the mark [`INCOMPLETE_MARK_MS`].
     pub(crate) async fn create_work_directory(&self, directory: &str) -> Result<()> {
         let client = &self.client;
         client.create_private_directory(directory).await?;
+        // The probe below gives the directory the present time again.
+        let mark = FileStatus { modification_time: INCOMPLETE_MARK_MS, ..FileStatus::default() };
+        client.set_times(directory, &mark).await?;
         // The name is predictable, and a user who has created the directory could read the copies.
         // A new entry shows under which name the NameNode knows this user.
         let probe = format!("{directory}/{:x}", rand::random::<u128>());

@@ -265,7 +265,7 @@ impl Task<'_> {
         if missing > 0 {
             say(format_args!("Missing or incomplete: {}; see above.", counted(missing, "path")));
         }
-        if verdict.unchecked_paths > inventory.unlisted.len() {
+        if inventory.paths_with(|source| source.is_unchecked).next().is_some() {
             say(
                 "Files may be missing or outdated, because the archive lacks the changes that followed the snapshot. Check the result.",
             );

@@ -181,6 +181,11 @@ pub(super) fn print_plan(Plan { inventory, placement, renames, .. }: &Plan, limi
         &mut inventory.unlisted.iter(),
     );
     paths(
+        "Not checked: whether these files were open when they were lost, because their snapshot has \
+         expired and an older version has copied them. The copy of an open file may lack its end:",
+        &mut inventory.paths_with(|source| source.may_be_incomplete),
+    );
+    paths(
         "The edit log of Hadoop 2 does not show whether these paths were moved to the logged \
          target or into it. Move them back by hand:",
         &mut inventory.unclear_moves.iter(),

@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use itertools::Itertools;
-use journalnode_log::editlog::operation::{AttributeChange, split_path};
+use journalnode_log::editlog::operation::split_path;
 use journalnode_log::types::TxId;
 
 use super::files::{Files, Listings, Source};
@@ -10,7 +10,6 @@ use super::history::{History, InodeId, NOW, Origin, ROOT};
 use super::inventory::Inventory;
 use super::names::{RECOVERED_PREFIX, STAGING_PREFIX, digest, final_path, is_marker};
 use crate::archive::lineage;
-use crate::restore::deleted::attributes::INCOMPLETE_MARK_MS;
 
 /// Returns the copy of an inode as a source. `locate` returns the path that an inode had in the
 /// expired snapshot. A copied tree has the names that its entries had at `moment`.
@@ -43,12 +42,11 @@ pub(super) async fn find_copy(
     // A recovery reuses a directory or a marker that a job has created again.
     let is_marker =
         is_marker(split_path(&path).1, &status) && history.inode(id).length_at(moment) <= Some(0);
-    let is_mark = |(_, change): &(TxId, AttributeChange)| {
-        matches!(change, AttributeChange::Times { modified_ms: Some(INCOMPLETE_MARK_MS), .. })
-    };
-    let is_incomplete = published
-        .as_ref()
-        .is_some_and(|(copy, ..)| history.inode(*copy).attributes.iter().any(is_mark));
+    let is_incomplete =
+        published.as_ref().is_some_and(|(copy, ..)| history.inode(*copy).has_mark());
+    let may_be_incomplete = !status.is_directory()
+        && !history.inode(id).has_known_state_at(moment)
+        && published.as_ref().is_some_and(|(copy, txid, ..)| !uses_marks(history, *copy, *txid));
     let is_valid = match published {
         None => is_marker || status.is_directory() && !names.is_empty(),
         Some((copy, txid, to, is_top)) => {
@@ -66,10 +64,20 @@ pub(super) async fn find_copy(
         location,
         status,
         is_incomplete,
+        may_be_incomplete,
         copied_names: Some(names),
         may_lack_entries: !is_whole && history.inode(id).origin == Origin::Old,
         ..Source::default()
     }))
+}
+
+/// Whether the run that published `copy` in transaction `txid` has marked its incomplete copies.
+fn uses_marks(history: &History, copy: InodeId, txid: TxId) -> bool {
+    let staged = history.path_below(ROOT, copy, txid.previous()).unwrap_or_default();
+    lineage(&staged)
+        .filter(|directory| split_path(directory).1.starts_with(STAGING_PREFIX))
+        .filter_map(|directory| history.known(directory, txid.previous()))
+        .any(|directory| history.inode(directory).has_mark())
 }
 
 /// Returns the entries of `path` at or below which a step has put a copy from `original`.

@@ -8,6 +8,7 @@ use journalnode_log::types::TxId;
 
 use super::names::{final_path, staged_digest};
 use crate::archive::{Edit, Effect, PathMap};
+use crate::restore::deleted::attributes::INCOMPLETE_MARK_MS;
 
 /// The time before the first edit of the window.
 pub(super) const BEGINNING: TxId = TxId(0);
@@ -81,6 +82,18 @@ impl Inode {
     pub(super) fn is_open_at(&self, txid: TxId) -> bool {
         let last = self.writes.iter().rfind(|(at, _)| *at <= txid);
         last.map_or(self.origin == Origin::NewFile, |(at, _)| self.reopenings.contains(at))
+    }
+
+    /// Whether the edits show either that the file was open after `txid`, or that it was closed.
+    pub(super) fn has_known_state_at(&self, txid: TxId) -> bool {
+        self.origin == Origin::NewFile || !until(&self.writes, txid).is_empty()
+    }
+
+    /// Whether a recovery has given the inode the modification time [`INCOMPLETE_MARK_MS`].
+    pub(super) fn has_mark(&self) -> bool {
+        self.attributes.iter().any(|(_, change)| {
+            matches!(change, AttributeChange::Times { modified_ms: Some(INCOMPLETE_MARK_MS), .. })
+        })
     }
 
     pub(super) fn length_at(&self, txid: TxId) -> Option<u64> {

@@ -81,8 +81,8 @@ impl Inventory {
         let mut amount = self.amount("");
         amount.unknown_paths += self.unclear_moves.len();
         amount.missing_paths = self.count_missing();
-        amount.unchecked_paths =
-            self.paths_with(|source| source.is_unchecked).count() + self.unlisted.len();
+        let unchecked = self.paths_with(|source| source.is_unchecked || source.may_be_incomplete);
+        amount.unchecked_paths = unchecked.count() + self.unlisted.len();
         amount
     }
 

@@ -33,6 +33,8 @@ pub(super) struct Namespace {
     pub(super) snapshots: BTreeMap<Snapshot, Tree>,
     pub(super) edits: Vec<Edit>,
     pub(super) is_hadoop_2: bool,
+    /// Whether a recovery omits the marks, as version 0.2.0 does.
+    pub(super) omits_marks: bool,
     /// Also the source of IDs.
     pub(super) now_ms: u64,
     pub(super) txid: TxId,
@@ -47,6 +49,7 @@ impl Namespace {
             snapshots: BTreeMap::new(),
             edits: Vec::new(),
             is_hadoop_2,
+            omits_marks: false,
             now_ms: 1,
             txid: TxId(0),
         }
@@ -345,6 +348,10 @@ impl Namespace {
             Action::Copy | Action::CopyParent => {
                 let staging = staging_directory(step);
                 let root = format!("{staging}/{}", split_path(&step.from).1);
+                self.mkdirs(&staging);
+                if !self.omits_marks {
+                    self.set_times(&staging, Some(INCOMPLETE_MARK_MS));
+                }
                 let copies =
                     || step.entries.iter().map(|one| (format!("{root}{}", one.path), &one.source));
                 for (copy, source) in copies() {
@@ -357,7 +364,7 @@ impl Namespace {
                 for (copy, source) in copies() {
                     let original = self.inode(&source.location).unwrap().clone();
                     let mode = mode_of(source);
-                    if source.is_incomplete {
+                    if source.is_incomplete && !self.omits_marks {
                         self.set_times(&copy, Some(INCOMPLETE_MARK_MS));
                     }
                     let id = self.tree.0[&copy].id;

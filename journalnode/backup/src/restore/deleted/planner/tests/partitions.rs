@@ -1,6 +1,6 @@
 //! Accidents in a small partitioned table that stays in use.
 
-use itertools::Itertools;
+use itertools::{Itertools, iproduct};
 
 use super::namespace::Namespace;
 use super::{Loss, Plan, losses, newer, plan_for, select};
@@ -102,6 +102,31 @@ async fn a_file_that_was_opened_long_before_stays_incomplete_after_its_snapshot_
         hdfs.snapshots.clone().keys().for_each(|snapshot| hdfs.delete_snapshot(snapshot));
         let amount = losses(&hdfs, "/d/t").await[0].amount;
         assert_eq!((amount.missing_paths, amount.partial_files), (1, 1), "{past}; {loss}");
+    }
+}
+
+#[tokio::test]
+async fn a_copy_from_an_expired_snapshot_is_complete_only_if_its_file_is_known_to_have_been_closed()
+{
+    let days = "night; mkdir /a; night; night; night; night; night; mkdir /b";
+    let archived = "archive";
+    let states =
+        [("f", "create /d/t/p=1/f"), ("f.open", "create /d/t/p=1/f.open; reopen /d/t/p=1/f.open")];
+    let cases = iproduct!([false, true], states, ["night", days, archived], 0..3);
+    for (omits_marks, (name, write), past, loss) in cases {
+        let file = format!("rm /d/t/p=1/{name}");
+        let loss = [&file, "rm /d/t/p=1", "rm /d/t/p=1; create /d/t/p=1/x"][loss];
+        let script = format!("{write}; {past}; snapshot /d; {loss}");
+        let mut hdfs = table_after(&script);
+        hdfs.omits_marks = omits_marks;
+        hdfs.recover(&plan_row(&hdfs, 0).await, |_| false).await;
+        hdfs.snapshots.clone().keys().for_each(|snapshot| hdfs.delete_snapshot(snapshot));
+        let inventory = plan_row(&hdfs, 0).await.inventory;
+        let doubts = inventory.paths_with(|it| it.is_incomplete || it.may_be_incomplete);
+        let is_doubted = doubts.into_iter().any(|path| *path == format!("/d/t/p=1/{name}"));
+        let is_known_closed = name == "f" && (!omits_marks || past == "night");
+        assert_eq!(is_doubted, !is_known_closed, "{omits_marks}: {script}");
+        assert!(!is_doubted || !inventory.verdict().is_complete(), "{omits_marks}: {script}");
     }
 }
 
