@@ -140,6 +140,21 @@ fn following_resumes_from_the_cursor_after_a_stop_or_a_crash() {
     assert_eq!(txids(&resume(&quorum)), [0; 0]);
 }
 
+/// Every later release must read format 1, so never change this text to make the test pass.
+#[test]
+fn a_cursor_file_of_format_1_is_continued() {
+    const STORED: &str = concat!(
+        r#"{"format":1,"position":{"next_txid":3,"segment":1,"last":{"txid":2,"checksum":1842759869},"#,
+        r#""dated":{"txid":2,"checksum":1842759869},"time_ms":1767225660000,"generation":0}}"#,
+    );
+    let mut quorum = Quorum::formatted(&[]);
+    segment(&mut quorum, 1, &deletions::<2>());
+    segment(&mut quorum, 3, &deletions::<2>());
+    fs::write(cursor(&quorum), STORED).unwrap();
+    let ran = resume(&quorum);
+    assert_eq!((ran.status, txids(&ran)), (0, vec![3, 4]), "{}", ran.err);
+}
+
 #[test]
 fn a_cursor_never_moves_over_purged_edits() {
     let mut quorum = Quorum::formatted(&[]);
