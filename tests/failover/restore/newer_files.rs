@@ -1,6 +1,7 @@
 //! Recoveries in which the edit log cannot tell a wrong reload from good later work.
 
 use std::fs;
+use std::time::UNIX_EPOCH;
 
 use anyhow::{Context, Result, ensure};
 use system_tests::hadoop::FailoverControllerKind::Rust;
@@ -212,5 +213,7 @@ fn expiry_during_the_copy(site: &Accident) -> Result<()> {
     run(site, &line, 2, "/late/.snapshot/s was deleted during the recovery")?;
     run(site, &apply, 1, "may be in /late/t/.journalnode-recovery-")?;
     ensure!(site.dfs("-cat /late/t/.journalnode-recovery-*/old")? == "o,", "the copy differs");
+    let modified_ms: u128 = site.dfs("-stat %Y /late/t/.journalnode-recovery-*")?.trim().parse()?;
+    ensure!(modified_ms <= UNIX_EPOCH.elapsed()?.as_millis(), "the directory has kept its mark");
     Ok(())
 }

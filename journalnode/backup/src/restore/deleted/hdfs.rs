@@ -280,22 +280,25 @@ impl RunningHdfs {
     pub(crate) async fn create_work_directory(&self, directory: &str) -> Result<()> {
         let client = &self.client;
         client.create_private_directory(directory).await?;
-        // The probe below gives the directory the present time again.
-        let mark = FileStatus { modification_time: INCOMPLETE_MARK_MS, ..FileStatus::default() };
-        client.set_times(directory, &mark).await?;
         // The name is predictable, and a user who has created the directory could read the copies.
         // A new entry shows under which name the NameNode knows this user.
         let probe = format!("{directory}/{:x}", rand::random::<u128>());
         client.create_private_directory(&probe).await?;
-        let user = self.status(&probe).await?.owner;
+        let probed = self.status(&probe).await?;
         let status = self.status(directory).await?;
         client.delete_file(&probe).await?;
         ensure!(
-            user == status.owner,
+            probed.owner == status.owner,
             "the staging directory {} belongs to {}; delete it, or continue as that user",
             quote(directory),
             quote(&status.owner)
         );
+        // Only the edit of the mark is needed, and later entries never lower a directory's time.
+        for modification_time in [INCOMPLETE_MARK_MS, probed.modification_time] {
+            client
+                .set_times(directory, &FileStatus { modification_time, ..probed.clone() })
+                .await?;
+        }
         // The copies must not inherit the default ACL of the target's parent.
         if status.has_acl() {
             client.set_acl(directory, &[]).await?;

@@ -45,7 +45,7 @@ pub(super) async fn find_copy(
     let is_incomplete =
         published.as_ref().is_some_and(|(copy, ..)| history.inode(*copy).has_mark());
     let may_be_incomplete = !status.is_directory()
-        && !history.inode(id).has_known_state_at(moment)
+        && !history.inode(id).is_closed_at(moment)
         && published.as_ref().is_some_and(|(copy, txid, ..)| !uses_marks(history, *copy, *txid));
     let is_valid = match published {
         None => is_marker || status.is_directory() && !names.is_empty(),

@@ -84,9 +84,9 @@ impl Inode {
         last.map_or(self.origin == Origin::NewFile, |(at, _)| self.reopenings.contains(at))
     }
 
-    /// Whether the edits show either that the file was open after `txid`, or that it was closed.
-    pub(super) fn has_known_state_at(&self, txid: TxId) -> bool {
-        self.origin == Origin::NewFile || !until(&self.writes, txid).is_empty()
+    /// Whether the edits show that the file was closed after `txid`.
+    pub(super) fn is_closed_at(&self, txid: TxId) -> bool {
+        !until(&self.writes, txid).is_empty() && !self.is_open_at(txid)
     }
 
     /// Whether a recovery has given the inode the modification time [`INCOMPLETE_MARK_MS`].

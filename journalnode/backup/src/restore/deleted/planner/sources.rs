@@ -568,6 +568,7 @@ impl<'a, F: Files> Surveyor<'a, F> {
                 return Ok(Some(source));
             }
             source.is_incomplete |= is_written || inode.is_open_at(before);
+            source.may_be_incomplete &= !source.is_incomplete;
             source.attribute_changes = changes.cloned().collect();
             // The copy from an expired snapshot has received these changes already.
             for change in source.attribute_changes.iter().filter(|_| view.expired.is_none()) {

@@ -131,6 +131,21 @@ async fn a_copy_from_an_expired_snapshot_is_complete_only_if_its_file_is_known_t
 }
 
 #[tokio::test]
+async fn an_unmarked_copy_of_an_open_file_is_doubted_once_whether_its_snapshot_is_older_or_newer() {
+    let (snapshot, loss) = ("snapshot /d", "mv /d/t/f.open /d/f.open");
+    for (first, second) in [(snapshot, loss), (loss, snapshot)] {
+        let open = "create /d/t/f.open; reopen /d/t/f.open";
+        let mut hdfs = table_after(&format!("{open}; {first}; {second}; rm /d/f.open"));
+        hdfs.omits_marks = true;
+        hdfs.recover(&plan_row(&hdfs, 0).await, |_| false).await;
+        hdfs.snapshots.clone().keys().for_each(|snapshot| hdfs.delete_snapshot(snapshot));
+        let inventory = plan_row(&hdfs, 0).await.inventory;
+        let doubts = inventory.paths_with(|it| it.is_incomplete != it.may_be_incomplete);
+        assert_eq!(doubts.collect_vec(), ["/d/t/f.open"], "{first}; {second}");
+    }
+}
+
+#[tokio::test]
 async fn a_copy_gets_the_later_modification_time_and_is_recognized_by_it() {
     let mut hdfs = table_after("retime /d/t/p=1/a; read /d/t/p=1/a");
     let modified_ms = hdfs.tree.0["/d/t/p=1/a"].modified_ms;
