@@ -79,6 +79,8 @@ pub fn bare_command() -> Command {
     let built = || env!("CARGO_BIN_EXE_journalnode").into();
     let mut command = Command::new(std::env::var_os("JOURNALNODE_BIN").unwrap_or_else(built));
     command.env_clear().env("PATH", std::env::var_os("PATH").unwrap_or_default());
+    // `scripts/mutants` switches a planted bug on with this variable.
+    command.envs(std::env::vars_os().filter(|(name, _)| name == "HDFS_HA_QUORUM_MUTANT"));
     command
 }
 
