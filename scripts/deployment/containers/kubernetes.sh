@@ -22,6 +22,21 @@ replace_pods() { KUBECONFIG="$WORK/shared/kubeconfig" PATH="$KUBERNETES/bin:$PAT
   timeout "${2:-500}" docs/examples/replace-pods.sh "$1"; }
 pod_field() { kubectl get pod "$1" --output "jsonpath={$2}"; }
 
+# delete_pods SELECTION [OPTION...]: deletes pods, and waits until they are gone. SELECTION is a name or a selector.
+# kubectl's own wait can hang if a StatefulSet creates a pod with the same name at once.
+delete_pods() {
+  local uids
+  uids="$(kubectl get pods "$1" --no-headers --output custom-columns=UID:.metadata.uid)"
+  kubectl delete pods "$1" --wait=false "${@:2}" >/dev/null
+  await 300 "the deletion of $1" are_gone "$uids"
+}
+
+are_gone() {
+  local present
+  present="$(kubectl get pods --no-headers --output custom-columns=UID:.metadata.uid,NAME:.metadata.name)" || return 1
+  ! grep --fixed-strings "$1" <<<"$present"
+}
+
 start_writer() {
   kubectl create --filename - >/dev/null <<END
 apiVersion: v1
@@ -63,7 +78,7 @@ replace_one_journalnode() {
   step "replacing a JournalNode pod"
   old_address="$(pod_field journalnode-1 .status.podIP)"
   start=$SECONDS
-  kubectl delete pod journalnode-1 >/dev/null
+  delete_pods journalnode-1
   await_in_sync 3
   echo "in sync $((SECONDS - start)) s after kubectl delete"
   [ $((SECONDS - start)) -le $REPLACEMENT_TIMEOUT ] || fail "the replacement took more than $REPLACEMENT_TIMEOUT s"
@@ -73,7 +88,7 @@ replace_one_journalnode() {
 
 delete_all_journalnodes() {
   step "deleting all JournalNode pods at once"
-  kubectl delete pods journalnode-{0,1,2} >/dev/null
+  delete_pods --selector=app=journalnode
   assert_healthy
 }
 
@@ -116,7 +131,7 @@ assert_rollout_waits() {
 roll_out_while_first_pod_is_down() {
   step "rollout of $1 while $1-0 is down"
   kubectl cordon node1 >/dev/null
-  kubectl delete pod "$1-0" >/dev/null
+  delete_pods "$1-0"
   await 60 "a Pending pod" kubectl wait --for jsonpath=.status.phase=Pending "pod/$1-0"
   assert_rollout_waits "$1" "^$1-1 must wait.*disruption budget" "${@:2}"
   await_writes
@@ -149,7 +164,7 @@ patch_container() {
 break_all_pods() {
   step "correcting a template that has $3 for all $2 containers"
   patch_container "${@:1:3}"
-  kubectl delete pods --selector "app=$1" --grace-period 1 >/dev/null
+  delete_pods "--selector=app=$1" --grace-period 1
   await 120 "the faulty pods" containers_match "$1" "$2" "$4"
   kubectl rollout undo "statefulset/$1" >/dev/null
 }
