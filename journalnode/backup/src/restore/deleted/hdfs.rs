@@ -293,7 +293,8 @@ impl RunningHdfs {
             quote(directory),
             quote(&status.owner)
         );
-        // Only the edit of the mark is needed, and later entries never lower a directory's time.
+        // The mark is needed only in the edit log. The second call removes it from the directory,
+        // because HDFS never lowers a directory's modification time by itself.
         for modification_time in [INCOMPLETE_MARK_MS, probed.modification_time] {
             client
                 .set_times(directory, &FileStatus { modification_time, ..probed.clone() })

@@ -26,8 +26,8 @@ pub(crate) struct Source {
     pub(crate) attribute_changes: Vec<AttributeChange>,
     /// Whether the file has grown between the snapshot and the moment, or was still open.
     pub(crate) is_incomplete: bool,
-    /// Whether the source is a copy, and no edit shows that its original was closed. This is false
-    /// if the copy is known to be incomplete.
+    /// Whether the source is a copy from a run that set no marks, and no edit shows that its original
+    /// was closed. This is false if the copy is known to be incomplete.
     pub(crate) may_be_incomplete: bool,
     /// Whether the file was written, or its attributes were changed, between the moment and the
     /// source.

@@ -84,7 +84,7 @@ impl Inode {
         last.map_or(self.origin == Origin::NewFile, |(at, _)| self.reopenings.contains(at))
     }
 
-    /// Whether the edits show that the file was closed after `txid`.
+    /// Whether the edits up to and including `txid` show that the file is closed.
     pub(super) fn is_closed_at(&self, txid: TxId) -> bool {
         !until(&self.writes, txid).is_empty() && !self.is_open_at(txid)
     }
