@@ -5,7 +5,7 @@ name: hdfs-ha
 x-conf: &conf "./conf:/etc/hadoop/conf:ro"
 
 x-journalnode: &journalnode
-  image: journalnode:0.3.0
+  image: journalnode:0.4.0
   # If all JournalNodes are restarted at once, the last node must wait until two nodes have restarted in turn.
   command: [-D, dfs.journalnode.restart.shutdown-wait=60s]
   restart: unless-stopped
@@ -20,7 +20,7 @@ x-hadoop: &hadoop
   restart: unless-stopped
 
 x-controller: &controller
-  image: zkfc-rs:0.3.0
+  image: zkfc-rs:0.4.0
   # The controller exits if the znodes do not exist yet, so restart it until a NameNode has created them.
   restart: unless-stopped
 
@@ -32,7 +32,7 @@ services:
     restart: unless-stopped
   # Copies zkfc-rs to a shared volume, so that the NameNode containers can run `zkfc-rs bootstrap`.
   copy-tools:
-    image: zkfc-rs:0.3.0
+    image: zkfc-rs:0.4.0
     user: root
     entrypoint: [cp, --remove-destination, /usr/bin/zkfc-rs, /mnt/tools/]
     volumes: ["tools:/mnt/tools"]

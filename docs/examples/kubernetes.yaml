@@ -91,7 +91,7 @@ spec:
       terminationGracePeriodSeconds: 80
       containers:
         - name: journalnode
-          image: journalnode:0.3.0
+          image: journalnode:0.4.0
           # If all pods are deleted at once, the last pod must wait until two pods have been replaced in turn.
           args: [-D, dfs.journalnode.restart.shutdown-wait=60s]
           ports:
@@ -181,7 +181,7 @@ spec:
       initContainers:
         # Copies zkfc-rs to a shared volume, so that the NameNode container can run `zkfc-rs bootstrap`.
         - name: copy-tools
-          image: zkfc-rs:0.3.0
+          image: zkfc-rs:0.4.0
           command: [cp, --remove-destination, /usr/bin/zkfc-rs, /mnt/tools/]
           volumeMounts:
             - {name: tools, mountPath: /mnt/tools}
@@ -214,7 +214,7 @@ spec:
             - {name: tools, mountPath: /mnt/tools}
             - {name: image, mountPath: /var/hadoop}
         - name: zkfc
-          image: zkfc-rs:0.3.0
+          image: zkfc-rs:0.4.0
           args: [-D, dfs.ha.namenode.id=$(POD_NAME)]
           env:
             - name: POD_NAME

@@ -1,7 +1,7 @@
 ---
 namespace: hdfs_ha_quorum
 name: cluster
-version: 0.3.0
+version: 0.4.0
 description: Migrate a running HDFS cluster to journalnode and zkfc-rs, upgrade them, or roll back
 readme: README.md
 authors: [The hdfs-ha-quorum contributors]
