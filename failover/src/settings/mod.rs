@@ -8,6 +8,7 @@
 //! [`hadoop_conf::suffixes`], and describe it in `docs/reference/configuration.md`.
 
 pub(crate) mod acl;
+pub(crate) mod client_timeouts;
 mod controller_settings;
 pub(crate) mod fence_options;
 mod host;

@@ -16,6 +16,7 @@ use tokio::time::timeout;
 
 use super::{Finding, Verdict};
 use crate::fence::MethodKind;
+use crate::settings::client_timeouts::{ClientGeneration, PING_INTERVAL_KEY, PING_KEY};
 use crate::settings::keys::GRACEFUL_CONNECT_TIMEOUT;
 use crate::settings::{
     ControllerSettings, NameserviceSettings, StartFailure, local_controller_conf,
@@ -23,8 +24,6 @@ use crate::settings::{
 
 const AREA: &str = "clients";
 
-const PING_KEY: &str = "ipc.client.ping";
-const PING_INTERVAL_KEY: &str = "ipc.ping.interval";
 const BASE_SLEEP_KEY: &str = "dfs.client.failover.sleep.base.millis";
 const MAX_SLEEP_KEY: &str = "dfs.client.failover.sleep.max.millis";
 const MAX_ATTEMPTS_KEY: &str = "dfs.client.failover.max.attempts";
@@ -60,39 +59,7 @@ const JOURNAL_RECOVERY_TIMEOUT_MS: u64 = 120_000;
 
 const VERSION_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// A group of Hadoop releases whose HDFS clients have identical timeout behavior.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, derive_more::Display)]
-enum ClientGeneration {
-    /// There is no RPC timeout. A client's call times out only if pings are disabled.
-    #[display("Hadoop before 2.7.3")]
-    NoTimeout,
-    /// The daemons use the RPC timeout, and the HDFS client ignores it. They can therefore have
-    /// different timeouts with the same site files.
-    #[display("Hadoop 2.7.3 to 2.7.7")]
-    PingOnly,
-    /// The RPC timeout works, but is disabled by default.
-    #[display("Hadoop 2.8 to 3.3")]
-    OptionalTimeout,
-    /// The RPC timeout is two minutes by default.
-    #[display("Hadoop 3.4 and later")]
-    TimeoutByDefault,
-}
-
 impl ClientGeneration {
-    const ALL: [Self; 4] =
-        [Self::NoTimeout, Self::PingOnly, Self::OptionalTimeout, Self::TimeoutByDefault];
-
-    /// Parses a version such as `3.4.3` or `2.6.0-cdh5.16.2`.
-    fn of_version(version: &str) -> Option<Self> {
-        let mut numbers = version.split(['.', '-']).map(|number| number.parse::<u32>().ok());
-        Some(match (numbers.next()??, numbers.next()??, numbers.next().flatten().unwrap_or(0)) {
-            release if release < (2, 7, 3) => Self::NoTimeout,
-            release if release < (2, 8, 0) => Self::PingOnly,
-            release if release < (3, 4, 0) => Self::OptionalTimeout,
-            _ => Self::TimeoutByDefault,
-        })
-    }
-
     /// Returns the recommended keys that would harm a daemon with the same site files.
     fn keys_only_for_clients(self) -> &'static [&'static str] {
         match self {
