@@ -85,3 +85,5 @@ pub(crate) const SELF_FENCING: &str = "dfs.ha.zkfc.rs.self-fencing";
 pub(super) const KEEP_LOGIN: &str = "dfs.ha.zkfc.rs.fencing.ssh.keep-login";
 /// The time after which a NameNode that is becoming active gives up on the JournalNodes.
 pub(super) const START_SEGMENT_TIMEOUT: &str = "dfs.qjournal.start-segment.timeout.ms";
+/// The time after which an active NameNode that cannot write to the JournalNodes aborts.
+pub(crate) const WRITE_TIMEOUT: &str = "dfs.qjournal.write-txns.timeout.ms";

@@ -1,11 +1,11 @@
 use std::time::Duration;
 
-use hadoop_conf::{ConfError, Configuration, Fallbacks};
+use hadoop_conf::{ConfError, Configuration, Fallbacks, TimeUnit};
 
 use super::keys;
 
 /// The substitute for a timeout of 0, which Hadoop treats as unlimited. It is about 24 days.
-const NO_TIMEOUT: Duration = Duration::from_millis(i32::MAX as u64);
+pub(super) const NO_TIMEOUT: Duration = Duration::from_millis(i32::MAX as u64);
 
 impl Default for HealthSettings {
     fn default() -> Self {
@@ -59,6 +59,13 @@ fn read_transitions(conf: &Configuration) -> Result<TransitionSettings, ConfErro
         connect_retries_on_timeouts: count(conf, keys::CONNECT_RETRIES_ON_TIMEOUTS, 45)?,
         connect_retry_pause: millis(conf, keys::CONNECT_RETRY_PAUSE, 1000)?,
     })
+}
+
+/// Reads the NameNode's timeout for a journal write. The NameNode itself reports an invalid value.
+pub(crate) fn write_timeout(conf: &Configuration) -> Duration {
+    const DEFAULT: Duration = Duration::from_secs(20);
+    let timeout = conf.duration_or(keys::WRITE_TIMEOUT, TimeUnit::Milliseconds, DEFAULT);
+    timeout.unwrap_or(DEFAULT).min(NO_TIMEOUT)
 }
 
 /// Reads a duration in milliseconds as a Java `int`, as Hadoop does. A value of 0 is returned

@@ -2,13 +2,15 @@
 //! wait.
 //!
 //! A host that loses power does not reset its TCP connections. A client therefore waits for its own
-//! timeouts, no matter how quickly the standby is promoted.
+//! timeouts, no matter how quickly the standby is promoted. A timeout that is too short loses edits,
+//! as [`client_timeouts`](crate::settings::client_timeouts) explains.
 
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use hadoop_conf::keys::{IPC_CLIENT_CONNECT_TIMEOUT, IPC_CLIENT_RPC_TIMEOUT_MS};
-use hadoop_conf::{ConfError, Configuration, TimeUnit};
+use hadoop_conf::{ConfError, Configuration};
+use hadoop_health::model::NameserviceInfo;
 use hadoop_peers::web::{Credentials, HttpClient};
 use itertools::Itertools;
 use serde_json::Value;
@@ -16,7 +18,7 @@ use tokio::time::timeout;
 
 use super::{Finding, Verdict};
 use crate::fence::MethodKind;
-use crate::settings::client_timeouts::{ClientGeneration, PING_INTERVAL_KEY, PING_KEY};
+use crate::settings::client_timeouts::{CallTimeouts, ClientGeneration, DEFAULT_CALL_TIMEOUT, PING_INTERVAL_KEY, PING_KEY, non_negative, safe_call_timeout};
 use crate::settings::keys::GRACEFUL_CONNECT_TIMEOUT;
 use crate::settings::{
     ControllerSettings, NameserviceSettings, StartFailure, local_controller_conf,
@@ -28,16 +30,7 @@ const BASE_SLEEP_KEY: &str = "dfs.client.failover.sleep.base.millis";
 const MAX_SLEEP_KEY: &str = "dfs.client.failover.sleep.max.millis";
 const MAX_ATTEMPTS_KEY: &str = "dfs.client.failover.max.attempts";
 const MAX_RETRIES_KEY: &str = "dfs.client.retry.max.attempts";
-const WRITE_TIMEOUT_KEY: &str = "dfs.qjournal.write-txns.timeout.ms";
 
-const DEFAULT_WRITE_TIMEOUT: Duration = Duration::from_secs(20);
-
-/// The time by which a client's timeout must exceed the NameNode's timeout for a journal write.
-const ABORT_MARGIN_MS: u64 = 10_000;
-
-/// The recommended RPC timeout for clients. It must exceed the 20 s after which a NameNode that
-/// cannot write aborts. Until then, that NameNode reports success if a client retries an operation.
-const RECOMMENDED_CALL_TIMEOUT_MS: u64 = 30_000;
 const RECOMMENDED_CONNECT_TIMEOUT_MS: u64 = 2_000;
 const RECOMMENDED_BASE_SLEEP_MS: u64 = 100;
 const RECOMMENDED_MAX_SLEEP_MS: u64 = 1_000;
@@ -64,22 +57,20 @@ impl ClientGeneration {
     fn keys_only_for_clients(self) -> &'static [&'static str] {
         match self {
             Self::NoTimeout => &[PING_KEY, PING_INTERVAL_KEY],
-            Self::PingOnly => &[],
-            Self::OptionalTimeout | Self::TimeoutByDefault => &[IPC_CLIENT_RPC_TIMEOUT_MS],
+            _ => &[],
         }
     }
 
-    fn recommended_settings(self, call_timeout_ms: u64) -> Vec<(&'static str, String)> {
-        let call_timeout = call_timeout_ms.to_string();
-        let mut settings = match self {
-            Self::NoTimeout | Self::PingOnly => {
-                vec![(PING_KEY, "false".to_owned()), (PING_INTERVAL_KEY, call_timeout)]
+    /// The RPC timeout is set for every generation, because the daemons and newer clients use it.
+    fn recommended_settings(self, call_timeout_ms: Option<u64>) -> Vec<(&'static str, String)> {
+        let call_timeout = call_timeout_ms.unwrap_or(0).to_string();
+        let mut settings = match call_timeout_ms {
+            Some(_) if self <= Self::PingOnly => {
+                vec![(PING_KEY, "false".to_owned()), (PING_INTERVAL_KEY, call_timeout.clone())]
             }
-            _ => vec![(IPC_CLIENT_RPC_TIMEOUT_MS, call_timeout)],
+            _ => vec![(PING_KEY, "true".to_owned())],
         };
-        if self == Self::PingOnly {
-            settings.push((IPC_CLIENT_RPC_TIMEOUT_MS, JOURNAL_RECOVERY_TIMEOUT_MS.to_string()));
-        }
+        settings.push((IPC_CLIENT_RPC_TIMEOUT_MS, call_timeout));
         settings.extend([
             (IPC_CLIENT_CONNECT_TIMEOUT, RECOMMENDED_CONNECT_TIMEOUT_MS.to_string()),
             (BASE_SLEEP_KEY, RECOMMENDED_BASE_SLEEP_MS.to_string()),
@@ -91,10 +82,11 @@ impl ClientGeneration {
     }
 }
 
-/// Returns the settings that `doctor` recommends for clients of a Hadoop version, or `None` if the
-/// version cannot be parsed.
+/// Returns the settings that `doctor` recommends for clients of a Hadoop version, if the cluster has
+/// `zkfc-rs` and default timeouts. Returns `None` if the version cannot be parsed.
 pub fn recommended_settings(version: &str) -> Option<Vec<(&'static str, String)>> {
-    Some(ClientGeneration::of_version(version)?.recommended_settings(RECOMMENDED_CALL_TIMEOUT_MS))
+    let call_timeout_ms = DEFAULT_CALL_TIMEOUT.as_millis() as u64;
+    Some(ClientGeneration::of_version(version)?.recommended_settings(Some(call_timeout_ms)))
 }
 
 /// Returns those of the [`recommended_settings`] that the daemons can have too. If a shell method
@@ -120,6 +112,8 @@ fn keys_only_for_clients(
 #[derive(Clone, Copy, Debug, Default)]
 struct SiteUse {
     is_namenode_host: bool,
+    /// Whether a NameNode has Hadoop's ZKFC or no automatic failover, so that a stall can last.
+    lacks_stall_failover: bool,
     /// Whether a fencing method is a script or `true`.
     has_shell_method: bool,
     /// The timeout of this host's controller for connecting before such a method, if it has its own.
@@ -129,77 +123,68 @@ struct SiteUse {
 /// The settings in the site files that determine how long a client waits.
 #[derive(Debug)]
 struct ClientTimeouts {
-    /// The RPC timeout, or `None` if the site files do not set it. Its default depends on the
-    /// release.
-    rpc_timeout_ms: Option<u64>,
-    sends_pings: bool,
-    ping_interval_ms: u64,
+    calls: CallTimeouts,
     connect_timeout_ms: u64,
     base_sleep_ms: u64,
     max_sleep_ms: u64,
     max_attempts: u64,
     /// The number of retries of a call that the active NameNode cannot serve yet.
     max_retries: u64,
-    /// The time after which a NameNode that cannot write aborts.
-    write_timeout_ms: u64,
+    /// The shortest safe timeout of a call, or `None` if no timeout is safe.
+    safe_timeout: Option<Duration>,
+    /// The longest timeout of a NameNode's calls to JournalNodes. The RPC timeout limits them too.
+    journal_timeout_ms: u64,
 }
 
 impl ClientTimeouts {
-    fn from_conf(conf: &Configuration) -> Result<Self, ConfError> {
-        // Hadoop treats a negative timeout as no timeout.
-        let read = |key, default| Ok(u64::try_from(conf.int_or(key, default)?).unwrap_or(0));
-        let rpc_timeout_ms: Result<_, ConfError> = read(IPC_CLIENT_RPC_TIMEOUT_MS, 0);
-        let write_timeout =
-            conf.duration_or(WRITE_TIMEOUT_KEY, TimeUnit::Milliseconds, DEFAULT_WRITE_TIMEOUT)?;
+    fn from_conf(conf: &Configuration, site: SiteUse) -> Result<Self, ConfError> {
+        let read = |key, default| non_negative(conf, key, default);
+        let journal_timeouts = conf
+            .written()
+            .filter(|(key, _)| key.starts_with("dfs.qjournal.") && key.ends_with(".timeout.ms"))
+            .filter_map(|(key, _)| non_negative(conf, key, 0).ok());
         Ok(Self {
-            rpc_timeout_ms: (!conf.is_default(IPC_CLIENT_RPC_TIMEOUT_MS))
-                .then_some(rpc_timeout_ms?),
-            sends_pings: conf.boolean_or(PING_KEY, true)?,
-            ping_interval_ms: read(PING_INTERVAL_KEY, 60_000)?,
+            calls: CallTimeouts::from_conf(conf)?,
             connect_timeout_ms: read(IPC_CLIENT_CONNECT_TIMEOUT, 20_000)?,
             base_sleep_ms: read(BASE_SLEEP_KEY, 500)?,
             max_sleep_ms: read(MAX_SLEEP_KEY, 15_000)?,
             max_attempts: read(MAX_ATTEMPTS_KEY, 15)?,
             max_retries: read(MAX_RETRIES_KEY, 10)?,
-            write_timeout_ms: write_timeout.as_millis().min(u32::MAX.into()) as u64,
+            safe_timeout: safe_call_timeout(conf)?.filter(|_| !site.lacks_stall_failover),
+            journal_timeout_ms: journal_timeouts.fold(JOURNAL_RECOVERY_TIMEOUT_MS, u64::max),
         })
     }
 
-    /// Returns the time after which a call without a response fails, or `None` if only a TCP
-    /// timeout applies.
-    fn call_timeout_ms(&self, generation: ClientGeneration) -> Option<u64> {
-        let rpc_timeout_ms = match generation {
-            ClientGeneration::NoTimeout | ClientGeneration::PingOnly => 0,
-            ClientGeneration::OptionalTimeout => self.rpc_timeout_ms.unwrap_or(0),
-            ClientGeneration::TimeoutByDefault => self.rpc_timeout_ms.unwrap_or(120_000),
-        };
-        let interval_ms = self.ping_interval_ms;
-        match (rpc_timeout_ms, self.sends_pings) {
-            (0, true) => None,
-            (0, false) => (interval_ms > 0).then_some(interval_ms),
-            // The client checks the timeout only when a ping is due.
-            (_, true) if (1..rpc_timeout_ms).contains(&interval_ms) => {
-                Some(rpc_timeout_ms.next_multiple_of(interval_ms))
-            }
-            _ => Some(rpc_timeout_ms),
-        }
-    }
-
-    /// Whether a client can retry an operation on a NameNode that cannot write, but has not aborted.
-    fn retries_before_abort(&self, generation: ClientGeneration) -> bool {
-        self.call_timeout_ms(generation)
-            .is_some_and(|ms| ms < self.write_timeout_ms + ABORT_MARGIN_MS)
-    }
-
     /// Returns the shortest timeout that is safe, and that the client does not round up.
-    fn recommended_call_timeout_ms(&self, generation: ClientGeneration) -> u64 {
-        let safe_ms = RECOMMENDED_CALL_TIMEOUT_MS.max(self.write_timeout_ms + ABORT_MARGIN_MS);
-        match generation {
-            ClientGeneration::NoTimeout | ClientGeneration::PingOnly => safe_ms,
-            _ => Self { rpc_timeout_ms: Some(safe_ms), ..*self }
-                .call_timeout_ms(generation)
-                .unwrap_or(safe_ms),
-        }
+    fn recommended_call_timeout_ms(&self, generation: ClientGeneration) -> Option<u64> {
+        let safe_ms = (self.safe_timeout?.as_millis() as u64).max(self.journal_timeout_ms);
+        let mut calls = self.calls.with_rpc_timeout(safe_ms);
+        calls.sends_pings = true;
+        calls.timeout_ms(generation).or(Some(safe_ms))
+    }
+
+    /// Describes a client that can retry an operation on a NameNode that cannot commit it.
+    fn describe_early_retry(&self, generation: ClientGeneration, site: SiteUse) -> Option<String> {
+        let (client, ms) = match site.lacks_stall_failover {
+            true => (generation, self.calls.timeout_ms(generation)?),
+            false => self.calls.early_retry(self.safe_timeout)?,
+        };
+        let survival = match self.safe_timeout {
+            Some(safe) => format!(
+                "can keep answering for {} s. Until that is corrected, zkfc-rs does not fail over \
+                 from a stalled NameNode",
+                safe.as_secs_f64()
+            ),
+            None if site.lacks_stall_failover => {
+                "can keep answering indefinitely unless its controller is zkfc-rs".to_owned()
+            }
+            None => "can keep answering indefinitely, as a timeout of the controller is 0".to_owned(),
+        };
+        Some(format!(
+            "a retried operation can report success for a lost edit, because a client of {client} \
+             retries after {}, and a NameNode that cannot commit {survival}",
+            seconds(ms)
+        ))
     }
 
     fn gives_up_early(&self) -> bool {
@@ -218,26 +203,27 @@ impl ClientTimeouts {
     /// Whether a daemon's call has neither pings nor a timeout, so that nothing reveals a dead
     /// connection.
     fn leaves_daemons_waiting(&self, generation: ClientGeneration) -> bool {
-        !self.sends_pings
+        !self.calls.sends_pings
             && match generation {
                 ClientGeneration::NoTimeout => true,
                 ClientGeneration::PingOnly | ClientGeneration::OptionalTimeout => {
-                    self.rpc_timeout_ms.unwrap_or(0) == 0
+                    self.calls.rpc_timeout_ms.unwrap_or(0) == 0
                 }
-                ClientGeneration::TimeoutByDefault => self.rpc_timeout_ms == Some(0),
+                ClientGeneration::TimeoutByDefault => self.calls.rpc_timeout_ms == Some(0),
             }
     }
 
     fn is_adequate(&self, generation: ClientGeneration) -> bool {
-        self.call_timeout_ms(generation)
-            .is_some_and(|ms| ms <= self.recommended_call_timeout_ms(generation))
+        let [actual, recommended] =
+            [self.calls.timeout_ms(generation), self.recommended_call_timeout_ms(generation)];
+        actual.unwrap_or(u64::MAX) <= recommended.unwrap_or(u64::MAX)
             && (1..=RECOMMENDED_CONNECT_TIMEOUT_MS).contains(&self.connect_timeout_ms)
             && self.max_sleep_ms <= RECOMMENDED_MAX_SLEEP_MS
             && !self.gives_up_early()
     }
 
     fn describe(&self, generation: ClientGeneration) -> String {
-        let call = self.call_timeout_ms(generation);
+        let call = self.calls.timeout_ms(generation);
         let call = call.map_or_else(|| "15 minutes or longer".to_owned(), seconds);
         let connect = match self.connect_timeout_ms {
             0 => "about 2 minutes".to_owned(),
@@ -248,8 +234,8 @@ impl ClientTimeouts {
              host, and a new client waits {connect}"
         );
         if generation <= ClientGeneration::PingOnly
-            && self.rpc_timeout_ms.is_some()
-            && self.sends_pings
+            && self.calls.rpc_timeout_ms > Some(0)
+            && self.calls.sends_pings
         {
             text += &format!("; this version ignores {IPC_CLIENT_RPC_TIMEOUT_MS} for HDFS");
         }
@@ -276,6 +262,7 @@ fn seconds(ms: u64) -> String {
 pub(super) async fn check(
     conf: &Configuration,
     settings: &NameserviceSettings,
+    overview: &NameserviceInfo,
     credentials: &Credentials,
 ) -> Vec<Finding> {
     let is_namenode_host = !matches!(
@@ -288,6 +275,8 @@ pub(super) async fn check(
     let own_connect_timeout = own.int_or(GRACEFUL_CONNECT_TIMEOUT, -1).ok();
     let site = SiteUse {
         is_namenode_host,
+        lacks_stall_failover: overview.has_manual_failover()
+            || overview.namenodes.iter().any(|node| node.controller.is_hadoop()),
         has_shell_method: kinds.any(|kind| kind != MethodKind::Ssh),
         own_connect_timeout_ms: own_connect_timeout.and_then(|ms| u64::try_from(ms).ok()),
     };
@@ -317,7 +306,7 @@ fn findings(
     versions: &[String],
     site: SiteUse,
 ) -> Vec<Finding> {
-    let timeouts = match ClientTimeouts::from_conf(conf) {
+    let timeouts = match ClientTimeouts::from_conf(conf, site) {
         Ok(timeouts) => timeouts,
         Err(error) => {
             let remedy = error.key().map(|key| conf.advice_on(key)).unwrap_or_default();
@@ -352,13 +341,7 @@ fn findings(
 
 /// Describes the ways in which these settings are worse than Hadoop's defaults.
 fn harms(timeouts: &ClientTimeouts, generation: ClientGeneration, site: SiteUse) -> Vec<String> {
-    let lost_edit = timeouts.retries_before_abort(generation).then(|| {
-        format!(
-            "a retried operation can report success for a lost edit, because a NameNode that \
-             cannot write keeps running for at least {} ({WRITE_TIMEOUT_KEY})",
-            seconds(timeouts.write_timeout_ms)
-        )
-    });
+    let lost_edit = timeouts.describe_early_retry(generation, site);
     let period_ms = timeouts.safe_mode_period_ms();
     let safe_mode = (period_ms < MIN_SAFE_MODE_PERIOD_MS).then(|| {
         format!(
@@ -393,19 +376,18 @@ fn generations(versions: &[String]) -> Vec<(ClientGeneration, String)> {
     known
 }
 
-fn remedy(generation: ClientGeneration, call_timeout_ms: u64, site: SiteUse) -> String {
-    let place = match keys_only_for_clients(generation, site.has_shell_method).join(" and ") {
+fn remedy(generation: ClientGeneration, call_timeout_ms: Option<u64>, site: SiteUse) -> String {
+    let mut omitted = keys_only_for_clients(generation, site.has_shell_method);
+    omitted.retain(|key| call_timeout_ms.is_some() || *key == IPC_CLIENT_CONNECT_TIMEOUT);
+    let place = match omitted.join(" and ") {
         keys if keys.is_empty() => "on all hosts".to_owned(),
         keys => format!("on all hosts, but omit {keys} from the site files of the HDFS daemons"),
     };
-    let pings = match generation >= ClientGeneration::OptionalTimeout {
-        true => format!("do not set {PING_KEY}, and "),
-        false => String::new(),
+    let goal = match call_timeout_ms {
+        Some(ms) => format!("for a wait of about {}", seconds(ms)),
+        None => "for calls without a timeout, and short waits between attempts".to_owned(),
     };
-    format!(
-        "for a wait of about {} on {generation}, {pings}add these properties to hdfs-site.xml {place}:",
-        seconds(call_timeout_ms)
-    )
+    format!("{goal} on {generation}, set these properties in hdfs-site.xml {place}:")
 }
 
 /// Warns if the clients' short timeout would also start a fencing script, or `true`, early.
@@ -431,14 +413,15 @@ fn check_wait_before_script(timeouts: &ClientTimeouts, site: SiteUse) -> Option<
 
 /// Warns of an RPC timeout that a NameNode would also apply to its calls to JournalNodes.
 fn check_journal_recovery(conf: &Configuration, timeouts: &ClientTimeouts) -> Option<Finding> {
-    let is_short = |ms: &u64| (1..JOURNAL_RECOVERY_TIMEOUT_MS).contains(ms);
-    let limit = seconds(timeouts.rpc_timeout_ms.filter(is_short)?);
+    let needed_ms = timeouts.journal_timeout_ms;
+    let is_short = |ms: &u64| (1..needed_ms).contains(ms);
+    let limit = seconds(timeouts.calls.rpc_timeout_ms.filter(is_short)?);
     let found = format!(
         "the NameNode on this host also applies this timeout to its calls to JournalNodes, so a \
          failover fails if a step of the journal recovery takes longer than {limit}"
     );
     let remedy = format!(
-        "raise {IPC_CLIENT_RPC_TIMEOUT_MS} to {JOURNAL_RECOVERY_TIMEOUT_MS} in the NameNodes' site files; {}",
+        "raise {IPC_CLIENT_RPC_TIMEOUT_MS} to at least {needed_ms} in the NameNodes' site files; {}",
         conf.advice_on(IPC_CLIENT_RPC_TIMEOUT_MS)
     );
     Some(Finding::doubtful(AREA, IPC_CLIENT_RPC_TIMEOUT_MS, found, remedy))

@@ -173,7 +173,7 @@ async fn examine(
     findings.extend(clocks::check(&clocks));
     findings.extend(fencing::check_all(&fences, overview, local.as_ref(), is_client));
     findings.extend(prediction::check(settings, overview, lease.as_ref()));
-    findings.extend(clients::check(&context.conf, settings, &credentials).await);
+    findings.extend(clients::check(&context.conf, settings, overview, &credentials).await);
     if let Ok(calls) = calls {
         findings
             .extend(deletions::check(&context.conf, overview, calls.identity, &credentials).await);

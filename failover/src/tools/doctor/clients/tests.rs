@@ -1,6 +1,7 @@
 use hadoop_conf::Environment;
 
 use super::*;
+use crate::settings::keys::WRITE_TIMEOUT;
 
 fn check(settings: &[(&str, &str)], versions: &[&str], is_namenode_host: bool) -> Vec<Finding> {
     check_site(settings, versions, SiteUse { is_namenode_host, ..SiteUse::default() })
@@ -27,7 +28,7 @@ fn the_settings_for_daemons_cause_no_warning_on_a_namenode_host() {
             check_site(&settings, &[version], site).iter().any(|it| it.verdict > Verdict::Unknown)
         };
         assert!(!warns(settings_for_daemons(version, has_shell_method).unwrap()), "{version}");
-        let can_share = version == "2.7.7" && !has_shell_method;
+        let can_share = version != "2.7.2" && !has_shell_method;
         assert_eq!(warns(recommended_settings(version).unwrap()), !can_share, "{version}");
     }
 }
@@ -56,6 +57,7 @@ fn a_controller_with_its_own_connect_timeout_may_share_the_clients_timeout() {
         is_namenode_host: true,
         has_shell_method: true,
         own_connect_timeout_ms: Some(20_000),
+        lacks_stall_failover: false,
     };
     let rows = check_site(&recommended_settings("2.7.7").unwrap(), &["2.7.7"], site);
     assert!(rows.iter().all(|row| row.verdict == Verdict::Good), "{rows:?}");
@@ -91,26 +93,36 @@ fn the_wait_depends_on_the_version_and_the_site_files() {
 }
 
 #[test]
-fn the_printed_settings_satisfy_the_check_only_for_their_version() {
-    for (version, other) in [("2.7.7", "3.4.3"), ("3.4.3", "2.7.7"), ("3.3.6", "2.7.7")] {
+fn the_printed_settings_satisfy_the_check_for_their_version_and_later_ones() {
+    for (version, other, verdict) in [
+        ("2.7.7", "3.4.3", Verdict::Good),
+        ("3.4.3", "2.7.7", Verdict::Doubtful),
+        ("3.3.6", "2.7.7", Verdict::Doubtful),
+    ] {
         let recommended = recommended_settings(version).unwrap();
         let settings: Vec<_> = recommended.iter().map(|(key, value)| (*key, &**value)).collect();
         assert_eq!(check(&[], &[version], false).remove(0).properties, recommended);
         assert_eq!(check(&settings, &[version], false)[0].verdict, Verdict::Good);
-        assert_eq!(check(&settings, &[other], false)[0].verdict, Verdict::Doubtful);
+        assert_eq!(check(&settings, &[other], false)[0].verdict, verdict);
     }
 }
 
 #[test]
 fn a_timeout_that_can_lose_an_edit_is_doubtful_and_its_remedy_is_safe() {
     let rpc = IPC_CLIENT_RPC_TIMEOUT_MS;
-    let cases: [(&str, &[_], _); 6] = [
-        ("3.4.3", &[(rpc, "5000")], (rpc, "30000")),
-        ("3.4.3", &[(rpc, "20000")], (rpc, "30000")),
-        ("3.3.6", &[(rpc, "0"), (PING_KEY, "false"), (PING_INTERVAL_KEY, "5000")], (rpc, "30000")),
-        ("2.7.7", &[(PING_INTERVAL_KEY, "20000")], (PING_INTERVAL_KEY, "30000")),
-        ("2.7.7", &[(WRITE_TIMEOUT_KEY, "60000")], (PING_INTERVAL_KEY, "70000")),
-        ("3.4.3", &[(WRITE_TIMEOUT_KEY, "60000")], (rpc, "120000")),
+    let (interval, health) = (PING_INTERVAL_KEY, "ha.health-monitor.rpc-timeout.ms");
+    let cases: [(&str, &[_], _); 11] = [
+        ("3.4.3", &[(rpc, "5000")], (rpc, "120000")),
+        ("3.4.3", &[(rpc, "30000")], (rpc, "120000")),
+        ("3.3.6", &[(rpc, "0"), (PING_KEY, "false"), (interval, "5000")], (rpc, "120000")),
+        ("3.4.3", &[(PING_KEY, "false"), (interval, "30000")], (PING_KEY, "true")),
+        ("2.7.7", &[(interval, "30000")], (interval, "120000")),
+        ("2.7.7", &[(interval, "119999")], (interval, "120000")),
+        ("2.7.7", &[(WRITE_TIMEOUT, "60000")], (interval, "160000")),
+        ("3.4.3", &[(WRITE_TIMEOUT, "60000")], (rpc, "180000")),
+        ("2.7.7", &[(health, "300000")], (interval, "630000")),
+        ("2.7.7", &[("dfs.ha.zkfc.nn.http.timeout.ms", "50000")], (interval, "150000")),
+        ("3.4.3", &[(health, "0")], (rpc, "0")),
     ];
     for (version, changes, (key, value)) in cases {
         let recommended = recommended_settings(version).unwrap();
@@ -123,9 +135,34 @@ fn a_timeout_that_can_lose_an_edit_is_doubtful_and_its_remedy_is_safe() {
             assert!(row.found.contains("lost edit"), "{row:?}");
             assert!(row.properties.contains(&(key, value.to_owned())), "{row:?}");
         }
-        settings.push((key, value));
-        assert_eq!(check(&settings, &[version], false)[0].verdict, Verdict::Good);
+        let printed = check(&settings, &[version], false).remove(0).properties;
+        settings.extend(printed.iter().map(|(key, value)| (*key, &**value)));
+        let rows = check(&settings, &[version], true);
+        assert!(rows.iter().all(|row| row.verdict == Verdict::Good), "{rows:?}");
     }
+}
+
+#[test]
+fn with_hadoops_zkfc_no_timeout_is_advised() {
+    let site = SiteUse { lacks_stall_failover: true, ..SiteUse::default() };
+    for version in ["2.7.2", "2.7.7", "3.3.6", "3.4.3"] {
+        let mut settings = recommended_settings(version).unwrap();
+        let row = check_site(&settings, &[version], site).remove(0);
+        assert!(row.verdict == Verdict::Doubtful && row.found.contains("lost edit"), "{row:?}");
+        settings.extend(row.properties);
+        let row = check_site(&settings, &[version], site).remove(0);
+        assert!(row.verdict == Verdict::Good && row.found.contains("15 minutes"), "{row:?}");
+    }
+    let warns_by_default = |version| {
+        check_site(&[] as &[(&str, &str)], &[version], site)[0].found.contains("lost edit")
+    };
+    assert_eq!(["2.7.7", "3.4.3"].map(warns_by_default), [false, true]);
+}
+
+#[test]
+fn the_advised_timeout_does_not_shorten_a_journal_recovery() {
+    let row = check(&[("dfs.qjournal.accept-recovery.timeout.ms", "300000")], &["3.3.6"], true);
+    assert!(row[0].properties.contains(&(IPC_CLIENT_RPC_TIMEOUT_MS, "300000".to_owned())));
 }
 
 #[test]
