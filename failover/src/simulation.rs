@@ -61,9 +61,6 @@ pub trait SimulatedHost: Sync {
     /// Sends a signal to a process.
     fn signal(&self, pid: i32, signal: Signal);
 
-    /// Returns the hosts whose calls are waiting at the port of a suspended NameNode.
-    fn waiting_callers(&self, port: u16) -> Vec<IpAddr>;
-
     /// Kills the controller of this lease watchdog, unless the watchdog would die with it. Returns
     /// whether it did.
     fn kill_controller(&self) -> bool;

@@ -83,6 +83,10 @@ pub(crate) struct LeaseEnforcer {
 #[derive(Default)]
 struct EnforcerState {
     leased: Option<LeasedNameNode>,
+    /// The lease that has ended last. Its suspensions also count for the process's next lease.
+    ended: Option<LeasedNameNode>,
+    /// The NameNode's timeout for a journal write.
+    write_timeout: Duration,
     suspension: Option<SentSuspension>,
     election: ElectionState,
     /// The reason why the active NameNode has no lease.
@@ -113,6 +117,10 @@ impl LeaseEnforcer {
             listener(true);
         }
         state.on_suspension = Some(Box::new(listener));
+    }
+
+    pub(super) fn set_write_timeout(&self, timeout: Duration) {
+        self.state.lock().write_timeout = timeout;
     }
 
     pub(super) fn on_heartbeat(&self, sink: HeartbeatSink) {
@@ -179,7 +187,10 @@ impl LeaseEnforcer {
                     "self-fencing is enabled: the NameNode will be suspended if this host is \
                      partitioned"
                 );
-                let lease = Lease::new(since_boot(), epochs);
+                let mut lease = Lease::new(since_boot(), epochs);
+                if let Some(ended) = state.ended.take().filter(|ended| ended.process == process) {
+                    lease.continue_suspensions_of(&ended.lease);
+                }
                 state.leased = Some(LeasedNameNode { process, journal_nodes, lease });
             }
         }
@@ -217,12 +228,6 @@ impl LeaseEnforcer {
         if let Some(leased) = state.leased.as_mut().filter(|one| one.journal_nodes == nodes) {
             leased.lease.record_epochs(requested_at, epochs);
             state.enforce();
-        }
-    }
-
-    pub(super) fn record_callers(&self, are_waiting: bool) {
-        if let Some(leased) = &mut self.state.lock().leased {
-            leased.lease.record_callers(since_boot(), are_waiting);
         }
     }
 
@@ -303,16 +308,17 @@ impl EnforcerState {
         if holds_lock {
             leased.lease.renew_by_lock(now);
         }
-        match leased.lease.advance(now, || process.has_open_segment()) {
+        match leased.lease.advance(now, self.write_timeout, || process.has_open_segment()) {
             Some(LeaseAction::Suspend) => self.suspend(process, now),
             Some(LeaseAction::Resume) => self.resume(process),
             Some(LeaseAction::Kill) => self.kill(
                 process,
                 "the JournalNodes have promised a higher epoch, so another NameNode has superseded it",
             ),
-            Some(LeaseAction::ReleaseCallers) => self.kill(
+            Some(LeaseAction::KillAfterSuspension) => self.kill(
                 process,
-                "it has been suspended for over a minute, and calls are waiting at its port",
+                "it has been suspended for a minute, and could otherwise answer a client's retry \
+                 with an edit that it has not committed",
             ),
             None => self.verify_suspension(process, now),
         }
@@ -383,6 +389,7 @@ impl EnforcerState {
     fn end(&mut self, why: &str) {
         let Some(leased) = self.leased.take() else { return };
         self.resume(leased.process);
+        self.ended = Some(leased);
         self.send_heartbeat();
         info!("this process no longer enforces the NameNode's lease: {why}");
     }

@@ -27,14 +27,13 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::{debug, error, info, warn};
 
-use super::callers::are_clients_waiting;
 use super::enforcer::LeasedNameNode;
 use super::lease::{Epochs, Lease, is_majority, is_no_weaker};
 use super::{ElectionState, LeaseEnforcer};
 use crate::clock::since_boot;
 use crate::journals::{JournalQuorum, journal_of_lease};
 use crate::namenode::{CallOptions, NameNode, NameNodeProcess, rpc_target};
-use crate::settings::ControllerSettings;
+use crate::settings::{ControllerSettings, timing};
 use crate::simulation;
 use crate::types::{ActiveNode, ServiceState};
 use crate::zookeeper::lease_store::{LeaseStore, LeaseTerms};
@@ -111,6 +110,7 @@ impl LeaseKeeper {
         options: &CallOptions,
         enforcer: LeaseEnforcer,
     ) -> Self {
+        enforcer.set_write_timeout(timing::write_timeout(&settings.conf));
         // Connections stay open between renewals, because DNS may fail together with ZooKeeper.
         let max_idle = Duration::from_secs(60);
         let options = CallOptions { max_idle, ..options.clone().without_retries() };
@@ -401,12 +401,7 @@ impl LeaseKeeper {
                 _ => {}
             }
         });
-        let callers = self.whenever_needed(|| async {
-            if self.enforcer.suspension().is_some() {
-                self.enforcer.record_callers(are_clients_waiting(&self.settings).await);
-            }
-        });
-        tokio::join!(epochs, state, callers);
+        tokio::join!(epochs, state);
     }
 
     /// Polls the JournalNodes for a lease that this process does not enforce yet.

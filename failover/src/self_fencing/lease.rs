@@ -15,13 +15,10 @@ pub(super) const LEASE_TTL: Duration = Duration::from_secs(3);
 pub(crate) const EXPIRY_WAIT: Duration =
     Duration::from_millis(LEASE_TTL.as_millis() as u64 * 11 / 10 + 1000);
 
-/// The time after which a suspended NameNode is killed if it keeps callers waiting. Their calls have
-/// no timeout by default, and Hadoop's NameNode would have aborted at its next write.
+/// The total suspension after which an active NameNode is killed. Hadoop adds a suspension to its
+/// timeout for a journal write, so a resumed NameNode could answer a client's retry with an edit that
+/// it never commits. The kill also releases the clients that have no timeout.
 const MAX_SUSPENSION: Duration = Duration::from_secs(60);
-
-/// How long calls must have been waiting before that kill. When a partition ends, calls can arrive
-/// before the responses that renew the lease.
-const MIN_CALLER_WAIT: Duration = Duration::from_secs(10);
 
 /// The shortest silence after which the watchdog takes over: more than two missed heartbeats, and
 /// less than the second that [`EXPIRY_WAIT`] allows for a late enforcer.
@@ -45,18 +42,27 @@ pub(super) struct Lease {
     #[serde(default)]
     is_contested: bool,
     phase: Phase,
-    #[serde(default)]
-    callers: Callers,
+    suspensions: Suspensions,
 }
 
-/// What is known about the callers of a suspended NameNode.
+/// The suspensions that one journal write of the NameNode may have outlasted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-struct Callers {
-    /// The time of the first check during this suspension.
-    checked_since: Option<Duration>,
-    /// The time since which every check has found a waiting call.
-    waiting_since: Option<Duration>,
-    have_waited_too_long: bool,
+struct Suspensions {
+    total: Duration,
+    /// The latest time at which the NameNode is known to have been suspended.
+    counted_until: Option<Duration>,
+}
+
+impl Suspensions {
+    /// Accounts for the time up to `now`, during which the NameNode was suspended or running.
+    fn advance(&mut self, now: Duration, was_suspended: bool, write_timeout: Duration) {
+        let elapsed = now.saturating_sub(self.counted_until.unwrap_or(now));
+        if was_suspended {
+            *self = Self { total: self.total + elapsed, counted_until: Some(now) };
+        } else if elapsed >= write_timeout {
+            *self = Self::default();
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -78,8 +84,8 @@ pub(super) enum LeaseAction {
     Resume,
     /// Kill a NameNode that is superseded.
     Kill,
-    /// Kill a suspended NameNode, so that its callers try another NameNode.
-    ReleaseCallers,
+    /// Kill a NameNode that has been suspended for too long.
+    KillAfterSuspension,
 }
 
 /// The result of comparing the epochs that the JournalNodes report with the lease's own epochs.
@@ -106,7 +112,7 @@ impl Lease {
             is_superseded: false,
             is_contested: false,
             phase: Phase::Serving,
-            callers: Callers::default(),
+            suspensions: Suspensions::default(),
         }
     }
 
@@ -167,13 +173,9 @@ impl Lease {
         }
     }
 
-    /// Records whether calls are waiting for the NameNode. Call this regularly during a suspension.
-    pub(super) fn record_callers(&mut self, now: Duration, are_waiting: bool) {
-        let callers = &mut self.callers;
-        let checked_since = *callers.checked_since.get_or_insert(now);
-        callers.waiting_since = are_waiting.then(|| callers.waiting_since.unwrap_or(now));
-        callers.have_waited_too_long = now >= checked_since + MAX_SUSPENSION
-            && callers.waiting_since.is_some_and(|since| now >= since + MIN_CALLER_WAIT);
+    /// Takes over the suspensions of the same NameNode's previous lease.
+    pub(super) fn continue_suspensions_of(&mut self, previous: &Self) {
+        self.suspensions = previous.suspensions;
     }
 
     /// Returns how long after `now` a silent controller must be replaced as the lease's enforcer.
@@ -193,14 +195,18 @@ impl Lease {
 
     /// Advances the lease to its current phase, and returns the signal to send to the NameNode.
     ///
+    /// Suspensions add up until the NameNode has run for its whole `write_timeout` without one.
+    ///
     /// `has_open_segment` is only called before a kill. Another controller may have
     /// made the NameNode standby just before the suspension, and a suspended process cannot report
     /// that. But only an active NameNode has an in-progress segment open.
     pub(super) fn advance(
         &mut self,
         now: Duration,
+        write_timeout: Duration,
         has_open_segment: impl Fn() -> bool,
     ) -> Option<LeaseAction> {
+        self.suspensions.advance(now, self.is_suspended(), write_timeout);
         let (phase, action) = match (self.phase, self.is_expired(now)) {
             (Phase::Suspended, false) => (Phase::Serving, Some(LeaseAction::Resume)),
             (_, false) => (Phase::Serving, None),
@@ -211,16 +217,16 @@ impl Lease {
                     (Phase::OnProbation { has_reported_active: false }, Some(LeaseAction::Resume))
                 }
             },
-            (Phase::Suspended, true) if self.callers.have_waited_too_long && has_open_segment() => {
-                (self.phase, Some(LeaseAction::ReleaseCallers))
+            (Phase::Suspended, true) if self.suspensions.total >= MAX_SUSPENSION && has_open_segment() => {
+                (self.phase, Some(LeaseAction::KillAfterSuspension))
             }
             (Phase::OnProbation { has_reported_active: true }, true) => {
                 (self.phase, Some(LeaseAction::Kill))
             }
             (phase, true) => (phase, None),
         };
-        if phase != Phase::Suspended || self.phase != Phase::Suspended {
-            self.callers = Callers::default();
+        if phase == Phase::Suspended {
+            self.suspensions.counted_until = Some(now);
         }
         self.phase = phase;
         action
@@ -262,9 +268,10 @@ fn fill_in_missing(epochs: Epochs) -> Epochs {
 
 #[cfg(test)]
 mod tests {
-    use super::LeaseAction::{Kill, ReleaseCallers, Resume, Suspend};
+    use super::LeaseAction::{Kill, KillAfterSuspension, Resume, Suspend};
     use super::*;
 
+    const WRITE_TIMEOUT: Duration = Duration::from_secs(20);
     const OWN: [Option<u64>; 3] = [Some(4); 3];
     const HIGHER: [Option<u64>; 3] = [Some(5); 3];
 
@@ -274,8 +281,8 @@ mod tests {
 
     fn suspended() -> Lease {
         let mut lease = Lease::new(at(0), OWN.to_vec());
-        assert_eq!(lease.advance(at(2), || true), None);
-        assert_eq!(lease.advance(at(3), || true), Some(Suspend));
+        assert_eq!(lease.advance(at(2), WRITE_TIMEOUT, || true), None);
+        assert_eq!(lease.advance(at(3), WRITE_TIMEOUT, || true), Some(Suspend));
         lease
     }
 
@@ -318,12 +325,12 @@ mod tests {
     #[test]
     fn a_suspended_namenode_is_resumed_by_the_lock_or_by_unchanged_epochs() {
         let mut lease = suspended();
-        assert_eq!(lease.advance(at(600), || true), None);
-        lease.renew_by_lock(at(600));
-        assert_eq!(lease.advance(at(600), || true), Some(Resume));
+        assert_eq!(lease.advance(at(62), WRITE_TIMEOUT, || true), None);
+        lease.renew_by_lock(at(62));
+        assert_eq!(lease.advance(at(62), WRITE_TIMEOUT, || true), Some(Resume));
         let mut lease = suspended();
         lease.record_epochs(at(20), &OWN.to_vec());
-        assert_eq!(lease.advance(at(20), || true), Some(Resume));
+        assert_eq!(lease.advance(at(20), WRITE_TIMEOUT, || true), Some(Resume));
     }
 
     #[test]
@@ -331,9 +338,9 @@ mod tests {
         let mut lease = suspended();
         lease.record_epochs(at(20), &vec![None, Some(5), None]);
         lease.record_epochs(at(21), &OWN.to_vec());
-        assert_eq!(lease.advance(at(21), || true), None);
+        assert_eq!(lease.advance(at(21), WRITE_TIMEOUT, || true), None);
         lease.renew_by_lock(at(22));
-        assert_eq!(lease.advance(at(22), || true), Some(Resume));
+        assert_eq!(lease.advance(at(22), WRITE_TIMEOUT, || true), Some(Resume));
         assert_eq!(lease.judge(&OWN.to_vec()), EpochVerdict::Unchanged);
     }
 
@@ -343,40 +350,41 @@ mod tests {
         assert_eq!(lease.judge(&OWN.to_vec()), EpochVerdict::Unchanged);
     }
 
-    /// Returns the second of the first action, if calls are waiting in the given seconds.
-    fn first_action(
-        lease: &mut Lease,
-        waits: impl Fn(u64) -> bool,
-        is_active: bool,
-    ) -> Option<(u64, LeaseAction)> {
-        (3..600).find_map(|second| {
-            lease.record_callers(at(second), waits(second));
-            Some((second, lease.advance(at(second), || is_active)?))
+    /// Returns the second of the kill, if the lease is renewed in the given seconds.
+    fn killed_at(mut lease: Lease, is_renewed: impl Fn(u64) -> bool, is_active: bool) -> Option<u64> {
+        (3..600).find(|second| {
+            if is_renewed(*second) {
+                lease.renew_by_lock(at(*second));
+            }
+            lease.advance(at(*second), WRITE_TIMEOUT, || is_active) == Some(KillAfterSuspension)
         })
     }
 
     #[test]
-    fn a_suspended_namenode_is_killed_only_if_it_is_active_and_keeps_callers_waiting() {
-        assert_eq!(first_action(&mut suspended(), |_| true, true), Some((63, ReleaseCallers)));
-        assert_eq!(
-            first_action(&mut suspended(), |it| it >= 200, true),
-            Some((210, ReleaseCallers))
-        );
-        assert_eq!(first_action(&mut suspended(), |_| true, false), None);
-        assert_eq!(first_action(&mut suspended(), |_| false, true), None);
-        assert_eq!(first_action(&mut suspended(), |it| it % 10 > 0, true), None);
+    fn a_suspended_namenode_is_killed_after_a_minute_if_it_is_active() {
+        assert_eq!(killed_at(suspended(), |_| false, true), Some(63));
+        assert_eq!(killed_at(suspended(), |_| false, false), None);
+        assert_eq!(killed_at(Lease::of_suspended(OWN.to_vec()), |_| false, true), Some(63));
     }
 
     #[test]
-    fn each_suspension_starts_the_wait_of_the_callers_again() {
-        let mut lease = suspended();
-        lease.record_callers(at(3), true);
-        lease.record_callers(at(63), true);
-        lease.renew_by_lock(at(63));
-        assert_eq!(lease.advance(at(63), || true), Some(Resume));
-        assert_eq!(lease.advance(at(70), || true), Some(Suspend));
-        lease.record_callers(at(70), true);
-        assert_eq!(lease.advance(at(70), || true), None);
+    fn suspensions_add_up_until_the_namenode_has_run_for_a_write_timeout() {
+        // The NameNode is suspended for 40 s, and runs until 3 s after the last renewal.
+        assert_eq!(killed_at(suspended(), |it| (43..=59).contains(&it), true), Some(82));
+        assert_eq!(killed_at(suspended(), |it| (43..=60).contains(&it), true), Some(123));
+        assert_eq!(killed_at(suspended(), |it| it % 50 >= 20, true), None);
+        assert_eq!(killed_at(suspended(), |it| it % 10 == 0, true), Some(87));
+    }
+
+    #[test]
+    fn suspensions_outlast_a_heartbeat_and_a_withdrawal() {
+        let mut first = suspended();
+        assert_eq!(first.advance(at(53), WRITE_TIMEOUT, || true), None);
+        let copy = serde_json::from_str(&serde_json::to_string(&first).unwrap()).unwrap();
+        let mut second = Lease::new(at(55), OWN.to_vec());
+        second.continue_suspensions_of(&copy);
+        assert_eq!(second.advance(at(58), WRITE_TIMEOUT, || true), Some(Suspend));
+        assert_eq!(second.advance(at(68), WRITE_TIMEOUT, || true), Some(KillAfterSuspension));
     }
 
     #[test]
@@ -393,22 +401,22 @@ mod tests {
     #[test]
     fn a_restarted_controller_kills_only_a_superseded_namenode() {
         let mut lease = Lease::of_suspended(OWN.to_vec());
-        assert_eq!(lease.advance(at(0), || true), None);
+        assert_eq!(lease.advance(at(0), WRITE_TIMEOUT, || true), None);
         let mut superseded = lease.clone();
         lease.record_epochs(at(1), &OWN.to_vec());
-        assert_eq!(lease.advance(at(1), || true), Some(Resume));
+        assert_eq!(lease.advance(at(1), WRITE_TIMEOUT, || true), Some(Resume));
         superseded.record_epochs(at(1), &HIGHER.to_vec());
-        assert_eq!(superseded.advance(at(1), || true), Some(Kill));
+        assert_eq!(superseded.advance(at(1), WRITE_TIMEOUT, || true), Some(Kill));
     }
 
     #[test]
     fn a_superseded_namenode_without_an_open_segment_may_show_that_it_is_standby() {
         let mut lease = suspended();
         lease.record_epochs(at(4), &HIGHER.to_vec());
-        assert_eq!(lease.advance(at(4), || false), Some(Resume));
-        assert_eq!(lease.advance(at(60), || false), None);
+        assert_eq!(lease.advance(at(4), WRITE_TIMEOUT, || false), Some(Resume));
+        assert_eq!(lease.advance(at(60), WRITE_TIMEOUT, || false), None);
         lease.record_active();
-        assert_eq!(lease.advance(at(60), || false), Some(Kill));
+        assert_eq!(lease.advance(at(60), WRITE_TIMEOUT, || false), Some(Kill));
     }
 
     #[test]
@@ -416,10 +424,10 @@ mod tests {
         let mut lease = suspended();
         lease.record_resumed_by_operator();
         lease.record_active();
-        assert_eq!(lease.advance(at(60), || true), None);
+        assert_eq!(lease.advance(at(60), WRITE_TIMEOUT, || true), None);
         lease.record_epochs(at(61), &HIGHER.to_vec());
-        assert_eq!(lease.advance(at(61), || true), None);
+        assert_eq!(lease.advance(at(61), WRITE_TIMEOUT, || true), None);
         lease.record_active();
-        assert_eq!(lease.advance(at(61), || true), Some(Kill));
+        assert_eq!(lease.advance(at(61), WRITE_TIMEOUT, || true), Some(Kill));
     }
 }

@@ -41,7 +41,6 @@
 //! - Omit the watchdog process. The standby's controller cannot distinguish a crashed controller
 //!   from a partitioned host, so it would rely on a lease that nobody enforces.
 
-mod callers;
 mod enforcer;
 mod keeper;
 mod lease;

@@ -110,7 +110,7 @@ impl Model for PowerCut {
         if world.now < END && !(world.serves && is_late) {
             actions.push(Action::Pass);
         }
-        if world.lease.clone().advance(at(world.now), || true).is_some() {
+        if world.lease.clone().advance(at(world.now), Duration::ZERO, || true).is_some() {
             actions.push(Action::Enforce);
         }
         if !world.serves && !world.has_lock && !world.has_read {
@@ -206,7 +206,7 @@ impl World {
                 }
             }
             Action::Enforce => {
-                let action = self.lease.advance(at(self.now), || true);
+                let action = self.lease.advance(at(self.now), Duration::ZERO, || true);
                 self.serves = action == Some(LeaseAction::Resume);
                 self.is_killed = action == Some(LeaseAction::Kill);
             }

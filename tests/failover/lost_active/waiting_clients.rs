@@ -46,7 +46,7 @@ fn the_watchdog_suspends_the_namenode_and_then_releases_its_clients() {
         ensure!(stat.split(' ').nth(2) == Some("T"), "nn1 runs beside nn2: {stat}");
         // This client tries nn1 first, and has no timeout.
         hosts.client().mkdirs(NAMESERVICE, "/released")?;
-        hosts.await_logged("nn01", "calls are waiting at its port")
+        hosts.await_logged("nn01", "has been suspended for a minute")
     });
 }
 
