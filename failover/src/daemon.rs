@@ -164,7 +164,7 @@ impl Daemon {
         let reports = Arc::new(Reporter::new(
             handle.clone(),
             fencing_tests.clone(),
-            enforcer.clone(),
+            &namenodes,
             failed_parts.clone(),
             &settings,
             &options,

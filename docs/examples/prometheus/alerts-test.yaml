@@ -456,7 +456,7 @@ tests:
           - exp_labels: {severity: critical, nameservice: ns, namenode: nn1}
             exp_annotations:
               summary: The active NameNode nn1 of ns has been stalled for 30s
-              description: Client requests are hanging. No failover will occur as long as the NameNode passes its health checks. Run zkfc-rs status.
+              description: Client requests are hanging. Run zkfc-rs status before you stop the NameNode, because a kill can lose acknowledged edits.
               manual: docs/recovery.md#writes-fail-or-hang
       - {eval_time: 5m, alertname: HdfsNameNodeStalled, exp_alerts: []}
 

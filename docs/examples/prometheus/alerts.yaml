@@ -44,7 +44,7 @@ groups:
         annotations:
           summary: The active NameNode {{ $labels.namenode }} of {{ $labels.nameservice }} has been stalled for {{ $value | humanizeDuration }}
           description: >-
-            Client requests are hanging. No failover will occur as long as the NameNode passes its health checks. Run zkfc-rs status.
+            Client requests are hanging. Run zkfc-rs status before you stop the NameNode, because a kill can lose acknowledged edits.
           manual: docs/recovery.md#writes-fail-or-hang
 
       - alert: HdfsRestoreUnfinished

@@ -41,6 +41,13 @@ struct NoMajority {
     is_epoch_stale: bool,
 }
 
+/// The end of a JournalNode's log. A later end compares as greater.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct JournalEnd {
+    pub(crate) txid: u64,
+    pub(crate) is_finalized: bool,
+}
+
 /// The JournalNodes of a shared journal, used to fence the journal's writer.
 pub(crate) struct JournalQuorum {
     uri: SharedJournal,
@@ -297,6 +304,36 @@ impl JournalQuorum {
         let Ok(Some(this)) = self.moved().await else { return false };
         let confirm = async |node| Self::node_ends_before(node, txid).await.then_some(()).ok_or(());
         try_join_all(this.clients.iter().map(confirm)).await.is_ok()
+    }
+
+    /// Returns the latest end that a majority of JournalNodes is known to have reached, if that end
+    /// is not before `since`. Hadoop's JournalNode reads its in-progress segment for this call.
+    pub(crate) async fn majority_end(self, since: u64) -> Option<JournalEnd> {
+        let this = self.moved().await.ok()??;
+        let read = async |node: &JournalNodeClient| {
+            let logs = node.manifest(since, true).await.ok()?.manifest.logs;
+            let ends = logs.iter().map(|log| JournalEnd {
+                txid: log.end_tx_id.max(log.start_tx_id.saturating_sub(1)),
+                is_finalized: !log.is_in_progress(),
+            });
+            // Hadoop lists an empty segment with a negative end.
+            ends.filter(|end| end.txid.cast_signed() > 0).max()
+        };
+        let mut calls = FuturesUnordered::new();
+        for node in &this.clients {
+            calls.push(read(node));
+        }
+        let last_needed = majority(calls.len()) - 1;
+        let mut ends = Vec::new();
+        while let Some(end) = calls.next().await {
+            ends.extend(end);
+            ends.sort_unstable_by(|one, other| other.cmp(one));
+            // If a majority agrees, the remaining nodes cannot change the result.
+            if ends.get(last_needed).is_some_and(|end| *end == ends[0]) {
+                break;
+            }
+        }
+        ends.get(last_needed).copied()
     }
 
     /// A node without edits confirms nothing, because a new journal continues from any fsimage.

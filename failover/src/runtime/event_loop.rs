@@ -17,6 +17,7 @@ use super::history::{ActiveSession, HistoryObserver};
 use super::namenodes::NameNodes;
 use super::operator_watch::OperatorWatch;
 use super::snapshot::SharedSnapshot;
+use super::stall::StallWatch;
 use super::timers::Timers;
 use crate::election::{
     Answer, Call, CallId, Command, Controller, Event, LockError, Reason, SessionSeq, Settings, Time,
@@ -42,6 +43,7 @@ pub struct EventLoop {
     history: HistoryObserver,
     latest: SharedSnapshot,
     operators: OperatorWatch,
+    stall: StallWatch,
     timers: Timers,
     /// The holder of the lock, as last read.
     lock_holder: Option<ActiveNode>,
@@ -69,23 +71,21 @@ impl EventLoop {
         // when its session expires.
         let detection_timeout =
             parts.namenodes.settings.health.rpc_timeout + parts.session_timeout * 2;
+        let lock = Arc::clone(&parts.lock);
+        let executor = Executor::new(lock, parts.namenodes, inputs.clone(), own.encode().into());
         Self {
             engine,
             history: HistoryObserver::new(
                 &own,
                 detection_timeout,
                 inputs.clone(),
-                Arc::clone(&parts.lock),
+                parts.lock,
                 latest.clone(),
             ),
             received,
             health: Some(parts.health),
-            executor: Executor::new(
-                parts.lock,
-                parts.namenodes,
-                inputs.clone(),
-                own.encode().into(),
-            ),
+            stall: StallWatch::new(Arc::clone(&executor.namenodes)),
+            executor,
             latest,
             operators: OperatorWatch::new(inputs, parts.paused),
             timers: Timers::new(start, parts.session_timeout, parts.longest_turn),
@@ -326,14 +326,16 @@ impl EventLoop {
     }
 
     fn health_reported(&mut self, report: Option<HealthReport>) {
-        let Some(report) = report else {
+        let Some(mut report) = report else {
             self.health = None;
             let why = "the health monitor has terminated".to_owned();
             return self.handle(Event::HealthMonitorFailed(why));
         };
+        self.stall.amend(&mut report, &self.engine.status());
         self.history.observe_health(&report, self.active_session());
         self.latest.change(|snapshot| {
             (snapshot.health_reason, snapshot.health_reported_at) = (report.why, Instant::now());
+            snapshot.stall_outlook = self.stall.outlook();
         });
         self.executor.divergence.note_report(report.state);
         if let Some(state) = report.state {

@@ -69,6 +69,11 @@ impl ControllerHandle {
         self.latest.read().status.has_diverged
     }
 
+    /// Says what the controller will do about a pending sync of its NameNode, if there is one.
+    pub(crate) fn stall_outlook(&self) -> Option<String> {
+        self.latest.read().stall_outlook.clone()
+    }
+
     /// Returns the pause of automatic failover, as this controller last read it.
     pub(crate) fn known_pause(&self) -> Option<Pause> {
         self.latest.read().paused.clone()

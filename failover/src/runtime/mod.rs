@@ -20,6 +20,7 @@ mod peer;
 mod recorder;
 mod sessions;
 mod snapshot;
+mod stall;
 pub mod status;
 mod surveyor;
 mod takeover_delay;

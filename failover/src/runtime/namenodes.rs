@@ -4,6 +4,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use hadoop_ipc::call::class_name;
 use hadoop_ipc::client::Target;
+use hadoop_peers::edit_sync::EditLogProbe;
 use hadoop_peers::web::Credentials;
 use hadoop_process::task;
 use parking_lot::Mutex;
@@ -46,6 +47,8 @@ pub struct NameNodes {
     former: Mutex<Vec<Arc<Peer>>>,
     /// Enforces self-fencing for the local NameNode.
     pub(crate) enforcer: LeaseEnforcer,
+    /// Reads the state of the local NameNode's edit log.
+    pub(crate) edit_log: Arc<EditLogProbe>,
     quorum: Option<QuorumCheck>,
 }
 
@@ -101,6 +104,7 @@ impl NameNodes {
         Self {
             peers: Peers(peers.collect()),
             quorum: QuorumCheck::new(&settings, &options),
+            edit_log: Arc::new(EditLogProbe::new(&local.service_address, options.identity.clone())),
             own: own(),
             promoted: own(),
             settings,

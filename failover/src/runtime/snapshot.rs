@@ -27,6 +27,8 @@ pub(super) struct Snapshot {
     pub(super) lock_owner: Option<ActiveNode>,
     pub(super) health_reason: String,
     pub(super) health_reported_at: Instant,
+    /// What the controller will do about a pending sync of its NameNode.
+    pub(super) stall_outlook: Option<String>,
     pub(super) stuck_reason: String,
     /// The time when this controller last wrote the breadcrumb.
     pub(super) breadcrumb_written: Option<Instant>,
@@ -60,6 +62,7 @@ impl SharedSnapshot {
             lock_owner: None,
             health_reason: String::new(),
             health_reported_at: Instant::now(),
+            stall_outlook: None,
             stuck_reason: String::new(),
             breadcrumb_written: None,
             counters: Counters::default(),

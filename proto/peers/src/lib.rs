@@ -7,6 +7,7 @@
 //! from that state whether a roll or a shutdown is safe.
 
 pub mod configured;
+pub mod edit_sync;
 pub mod file_system;
 pub mod ha_service;
 pub mod journal_client;

@@ -10,6 +10,7 @@ use hadoop_health::model::{self as cluster, ClusterInfo, ControllerReport, Ongoi
 use hadoop_health::overview::{Overview, Response};
 use hadoop_health::poll::{NameNodeAddresses, ServiceProbe};
 use hadoop_health::poll_cache::PollCache;
+use hadoop_peers::edit_sync::EditLogState;
 use hadoop_peers::poller::Reader;
 use hadoop_peers::state::{FailedParts, PartFailure, Supervision};
 use hadoop_peers::web::Credentials;
@@ -24,7 +25,7 @@ use super::local_namenode::LocalNameNodeWatch;
 use super::scrapes::ScrapeHistory;
 use crate::namenode::{CallOptions, NameNodeProcess, Suspension};
 use crate::rpc::Reports;
-use crate::runtime::ControllerHandle;
+use crate::runtime::{ControllerHandle, NameNodes};
 use crate::runtime::status::StatusSource;
 use crate::self_fencing::LeaseEnforcer;
 use crate::settings::{ControllerSettings, SiteFiles};
@@ -65,7 +66,7 @@ impl Reporter {
     pub(crate) fn new(
         controller: ControllerHandle,
         fencing: FencingTests,
-        enforcer: LeaseEnforcer,
+        namenodes: &NameNodes,
         failed_parts: FailedParts,
         settings: &ControllerSettings,
         calls: &CallOptions,
@@ -85,13 +86,15 @@ impl Reporter {
             Reader::Page,
         );
         let addresses = NameNodeAddresses::from_conf(files, nameservice, Some(namenode));
-        let probe =
-            addresses.map(|addresses| ServiceProbe::new(&addresses.client, calls.identity.clone()));
+        let probe = addresses.map(|addresses| {
+            let edit_log = Arc::clone(&namenodes.edit_log);
+            ServiceProbe::new(&addresses.client, calls.identity.clone(), edit_log)
+        });
         let site_files = Arc::clone(&settings.site_files);
         Self {
             controller,
             fencing,
-            enforcer,
+            enforcer: namenodes.enforcer.clone(),
             failed_parts,
             own: settings.local.id.clone(),
             namenode_address: settings.local.service_address.clone(),
@@ -138,7 +141,7 @@ impl Reporter {
         let status = self.controller.status();
         let service_check = async {
             match (&self.probe, status.reported_state) {
-                (Some(probe), Some(ServiceState::Active)) => probe.check().await.ok(),
+                (Some(probe), Some(ServiceState::Active)) => Some(probe.check().await),
                 (Some(probe), Some(_)) => {
                     probe.reset();
                     None
@@ -159,6 +162,8 @@ impl Reporter {
             self.host_check.run(&self.controller, wants_test),
             self.foreign_suspension()
         );
+        let edit_log = service_check.as_ref().and_then(|(_, edit_log)| *edit_log);
+        let stall_outlook = service_check.as_ref().and_then(|_| self.controller.stall_outlook());
         faults.unfenced_namenodes = unfenced;
         faults.has_diverged = self.controller.has_diverged();
         faults.failed_parts = self.enforcer.failed_parts.list();
@@ -173,8 +178,10 @@ impl Reporter {
                 Health::Unhealthy => Some(cluster::Health::Unhealthy(status.health_reason.into())),
                 _ => None,
             },
-            service_check,
-            synced_txid: service_check.and(self.probe.as_ref()).and_then(ServiceProbe::synced_txid),
+            service_check: service_check.and_then(|(check, _)| check.ok()),
+            synced_txid: edit_log.and_then(EditLogState::synced_txid),
+            is_edit_log_locked: edit_log == Some(EditLogState::Locked),
+            stall_outlook: stall_outlook.map(Into::into),
             no_active_for_ms: self.controller.no_active_for().map(|time| time.as_millis() as u64),
             has_gc_pressure: self.has_gc_pressure(),
             failed_starts: self.local_namenode.failed_starts(),

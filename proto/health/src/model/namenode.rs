@@ -50,6 +50,8 @@ pub struct NameNodeInfo {
     pub service_check: Polled<ServiceCheck>,
     /// How long the edits of an active NameNode have been failing to reach the JournalNodes.
     pub unsynced_edits: Option<Stall>,
+    /// A sentence that says what the controller will do about a pending sync.
+    pub stall_outlook: Option<Text>,
     /// Whether a standby has applied transactions that the journal and any active NameNode lack.
     pub has_diverged: bool,
     /// Why a standby that reports that it is ready could not take over. Set by
@@ -80,6 +82,7 @@ impl NameNodeInfo {
             safe_mode: Err(PollError::not_polled()),
             service_check: Err(PollError::not_polled()),
             unsynced_edits: None,
+            stall_outlook: None,
             has_diverged: false,
             obstacle: None,
             condition: None,
@@ -231,7 +234,7 @@ impl NameNodeInfo {
     /// Returns the most conclusive confirmed stall of an active NameNode.
     pub fn stall(&self) -> Option<Stall> {
         let confirmed = self.stall_signs().filter(|stall| stall.is_confirmed());
-        confirmed.max_by_key(|stall| (!stall.may_be_overload(), stall.sign == StallSign::NoReply))
+        confirmed.max_by_key(|stall| stall.sign == StallSign::UnsyncedEdits)
     }
 }
 
@@ -324,8 +327,7 @@ pub enum ServiceCheck {
     },
 }
 
-/// An indication that an active NameNode is not serving any clients. A stall never triggers a
-/// failover, because deleting a large directory causes identical symptoms.
+/// An indication that an active NameNode is not serving its clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stall {
     /// The observed symptom.
@@ -339,9 +341,10 @@ pub struct Stall {
 /// The symptoms of a [`Stall`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StallSign {
-    /// The NameNode does not reply to `getFileInfo("/")`.
+    /// The NameNode does not reply to `getFileInfo("/")`. This never causes a failover, because
+    /// deleting a large directory has the same symptom.
     NoReply,
-    /// The NameNode's transaction ID is ahead of the JournalNodes, which are making no progress.
+    /// The NameNode has edits that it does not finish syncing.
     UnsyncedEdits,
 }
 

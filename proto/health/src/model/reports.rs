@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use hadoop_peers::edit_sync::EditLogState;
 use hadoop_peers::state::{Supervision, Suspension, Text};
 use serde::{Deserialize, Serialize};
 
@@ -41,6 +42,12 @@ pub struct ControllerReport {
     /// The last transaction that the NameNode has synced, if it is active.
     #[serde(default)]
     pub synced_txid: Option<u64>,
+    /// Whether the active NameNode's edit log is locked, as during a roll.
+    #[serde(default)]
+    pub is_edit_log_locked: bool,
+    /// A sentence that says what the controller will do about a pending sync.
+    #[serde(default)]
+    pub stall_outlook: Option<Text>,
     /// The time since the controller detected that no NameNode is active.
     #[serde(default)]
     pub no_active_for_ms: Option<u64>,
@@ -73,6 +80,12 @@ impl ControllerReport {
 
     /// Asks the controller to test fencing and its own host anew before it reports.
     pub const TEST_FENCING: &'static str = "test-fencing";
+
+    /// Returns the state of the edit log. The report omits the edits that are only in memory.
+    pub(crate) fn edit_log(&self) -> Option<EditLogState> {
+        let open = self.synced_txid.map(|synced| EditLogState::Open { written: synced, synced });
+        open.or(self.is_edit_log_locked.then_some(EditLogState::Locked))
+    }
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! Polls one NameNode and its controller.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use hadoop_conf::keys::{
@@ -11,6 +12,7 @@ use hadoop_conf::nameservices::{
 use hadoop_conf::{Configuration, HostPort};
 use hadoop_ipc::call::class_name::HEALTH_CHECK_FAILED;
 use hadoop_ipc::client::{Client, ClientError};
+use hadoop_peers::edit_sync::{EditLogProbe, EditLogState};
 use hadoop_peers::file_system::FileSystemClient;
 use hadoop_peers::ha_service::{
     HA_PROTOCOL, NameNodeState, ServiceStatus, monitor_health, service_status,
@@ -131,7 +133,7 @@ pub(super) struct PolledNameNode {
     pub(super) info: NameNodeInfo,
     pub(super) controller: PolledController,
     pub(super) checkpoint_txid: Option<u64>,
-    pub(super) synced_txid: Option<u64>,
+    pub(super) edit_log: Option<EditLogState>,
 }
 
 type Status = (NameNodeState, Polled<Readiness>);
@@ -147,13 +149,14 @@ impl NameNodePoller {
         let identity = &access.to_namenodes;
         let timeout = reader.timeout();
         let client = |address| rpc_client(HA_PROTOCOL, address, identity, timeout);
+        let edit_log = Arc::new(EditLogProbe::new(&addresses.service, identity.clone()));
         Self {
             id,
             reader,
             service: client(&addresses.service),
             lifeline: addresses.lifeline.as_ref().map(client),
             file_system: FileSystemClient::new(&addresses.client, identity.clone(), timeout),
-            probe: ServiceProbe::new(&addresses.client, identity.clone()),
+            probe: ServiceProbe::new(&addresses.client, identity.clone(), edit_log),
             role_probe: RoleProbe::new(&addresses.client, identity.clone(), SLOW_REPLY_TIMEOUT),
             pages: NameNodePages::new(addresses.web_servers, timeout, &access.credentials),
             controller: ControllerPoller::new(addresses.controller, identity.clone(), reader),
@@ -221,7 +224,7 @@ impl NameNodePoller {
         );
         explain_silence(&mut info, report);
         self.add_late_role(&mut info, report);
-        let synced_txid = self.check_service(&mut info, report).await;
+        let edit_log = self.check_service(&mut info, report).await;
         if is_up || info.is_presumed_active() && explanation.is_some() {
             self.add_safe_mode(&mut info, explanation.as_deref()).await;
         }
@@ -236,7 +239,7 @@ impl NameNodePoller {
         // The controller remembers a divergence that the journal no longer shows.
         info.has_diverged = info.controller.host_faults.has_diverged
             && (info.is(NameNodeState::Standby) || info.is(NameNodeState::Observer));
-        PolledNameNode { info, controller, checkpoint_txid, synced_txid }
+        PolledNameNode { info, controller, checkpoint_txid, edit_log }
     }
 
     /// Finds out whether a NameNode that refuses connections is still loading its namespace.
@@ -435,13 +438,13 @@ impl NameNodePoller {
     }
 
     /// Checks whether the NameNode serves clients. Reuses the result from the NameNode's controller
-    /// if available, so that only one call is waiting in the NameNode. Returns the last synced
-    /// transaction.
+    /// if available, so that only one call is waiting in the NameNode. Returns the state of its
+    /// edit log.
     async fn check_service(
         &self,
         info: &mut NameNodeInfo,
         report: Option<&ControllerReport>,
-    ) -> Option<u64> {
+    ) -> Option<EditLogState> {
         if !info.is_active() && !info.is_presumed_active() {
             // Do not reset the probe of an unresponsive NameNode, because the pending call may
             // still occupy a handler.
@@ -450,14 +453,15 @@ impl NameNodePoller {
             }
             return None;
         }
-        let (check, synced_txid) = match report {
-            Some(ControllerReport { service_check: Some(check), synced_txid, .. }) => {
-                (Ok(*check), *synced_txid)
+        let (check, edit_log) = match report {
+            Some(report @ ControllerReport { service_check: Some(check), .. }) => {
+                (Ok(*check), report.edit_log())
             }
-            _ => (self.probe.check().await, self.probe.synced_txid()),
+            _ => self.probe.check().await,
         };
         info.service_check = check;
-        synced_txid
+        info.stall_outlook = report.and_then(|report| report.stall_outlook.clone());
+        edit_log
     }
 
     async fn add_safe_mode(&self, info: &mut NameNodeInfo, explanation: Option<&str>) {

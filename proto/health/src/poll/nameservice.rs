@@ -222,8 +222,9 @@ impl NameservicePoller {
         let observe = |journal: &JournalInfo| {
             let mut watch = earlier;
             let stall = watch.observe(
-                own_txid.zip(journal.majority_txid()),
-                polled.synced_txid,
+                own_txid,
+ journal.majority_txid(),
+                polled.edit_log,
                 now_ms(),
                 threshold_ms,
             );

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use hadoop_conf::keys::{HA_LOG_ROLL_PERIOD, SECURITY_AUTHENTICATION};
 use hadoop_conf::{Configuration, TimeUnit};
+use hadoop_peers::edit_sync::EditLogState;
 
 use crate::model::{Stall, StallSign};
 
@@ -69,20 +70,20 @@ impl UnsyncedEditsWatch {
     /// Records the last transactions of the active NameNode and of a majority of JournalNodes.
     /// Returns the suspected stall, unless this poll shows that the JournalNodes have advanced.
     ///
-    /// A NameNode writes to the JournalNodes before its local disk. If only one client writes, a hung
-    /// disk therefore shows only in `synced_txid`.
+    /// If only one client writes, a hung disk shows only in `edit_log`.
     pub(super) fn observe(
         &mut self,
-        txids: Option<(u64, u64)>,
-        synced_txid: Option<u64>,
+        own_txid: Option<u64>,
+        journal_txid: Option<u64>,
+        edit_log: Option<EditLogState>,
         now_ms: u64,
         threshold_ms: u64,
     ) -> Option<Stall> {
         let earlier = self.0.take();
-        let (own_txid, journal_txid) = txids?;
-        let threshold_ms = match synced_txid {
-            Some(synced) if synced < journal_txid => THRESHOLD_MS,
-            _ if own_txid > journal_txid => threshold_ms,
+        let journal_txid = journal_txid?;
+        let threshold_ms = match edit_log {
+            Some(log) if log.is_sync_pending(journal_txid) => THRESHOLD_MS,
+            _ if own_txid > Some(journal_txid) => threshold_ms,
             _ => return None,
         };
         let unchanged = earlier.filter(|earlier| earlier.journal_txid == journal_txid);
@@ -110,7 +111,10 @@ mod tests {
             let mut watch = UnsyncedEditsWatch::default();
             let stalls = (0..)
                 .zip(polls)
-                .map(|(poll, txids)| watch.observe(txids, None, poll * 7000, THRESHOLD_MS));
+                .map(|(poll, txids)| {
+                let (own, journal) = txids.unzip();
+                watch.observe(own, journal, None, poll * 7000, THRESHOLD_MS)
+            });
             stalls.last().flatten().is_some_and(Stall::is_confirmed)
         };
         assert!(confirmed([Some((9, 7)), Some((9, 7)), Some((11, 7))]));
@@ -120,6 +124,16 @@ mod tests {
             !confirmed([Some((9, 7)), None, Some((9, 7))]),
             "after a poll without an active NameNode"
         );
+    }
+
+    #[test]
+    fn a_pending_sync_is_a_stall_even_if_the_web_server_is_silent() {
+        for log in [EditLogState::Open { written: 8, synced: 7 }, EditLogState::Locked] {
+            let mut watch = UnsyncedEditsWatch::default();
+            let mut observe = |now_ms| watch.observe(None, Some(8), Some(log), now_ms, 150_000);
+            assert!(!observe(0).unwrap().is_confirmed());
+            assert!(observe(THRESHOLD_MS).unwrap().is_confirmed());
+        }
     }
 
     #[test]

@@ -120,17 +120,27 @@ fn stalled(
             ),
         ),
     };
-    let stop = format!("If {id} does not recover, stop it so that a standby can take over:");
+    let stop = match stall.sign {
+        StallSign::NoReply => {
+            format!("If {id} does not recover, stop it so that a standby can take over:")
+        }
+        StallSign::UnsyncedEdits => format!(
+            "Repair the disk if you can. Stopping or killing {id} can lose acknowledged edits, \
+             because {id} answers a client's retry from memory. If the disk cannot recover and no \
+             failover follows, stop {id}, and then check the results of the jobs that were writing:"
+        ),
+    };
     let stop = step(stop, situation.command(Daemon::NameNode(active), Verb::Stop), at);
+    let outlook = active.stall_outlook.as_deref();
+    let outlook =
+        outlook.unwrap_or("No failover is expected as long as the NameNode passes its health checks.");
     let mut steps = vec![check];
     steps.extend(situation.ns.failing_beside_active().is_none().then_some(stop));
     steps.extend(usual.steps);
     Opinion {
         level: Some(Level::Trouble),
         headline: format!("{id} is active, but has stalled."),
-        sentence: format!(
-            "{sign} No failover will occur as long as the NameNode passes its health checks."
-        ),
+        sentence: format!("{sign} {outlook}"),
         since_ms: Some(situation.cluster.at_ms.saturating_sub(stall.duration_ms)),
         steps,
         ..usual

@@ -115,7 +115,7 @@ fn a_stall_is_trouble_once_it_is_confirmed() {
             (verdict.level, &*verdict.headline),
             (Some(Level::Trouble), "nn1 is active, but has stalled.")
         );
-        assert!(verdict.sentence.contains("No failover will occur"), "{verdict}");
+        assert!(verdict.sentence.contains("No failover is expected"), "{verdict}");
     }
 }
 

@@ -1,0 +1,199 @@
+//! Decides whether a pending sync of the active NameNode causes a failover. All times are measured
+//! from boot.
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
+use std::time::Duration;
+
+use hadoop_peers::edit_sync::EditLogState;
+
+use crate::journals::JournalEnd;
+
+/// The times that the site files determine.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct StallLimits {
+    /// How long one sync must have been pending.
+    pub(super) threshold: Duration,
+    /// The age of a stall after which fencing might finish later than the clients retry. It is
+    /// `None` if the site files show a client timeout that is not safe.
+    pub(super) latest_start: Option<Duration>,
+}
+
+/// One poll of the active NameNode.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct StallPoll {
+    pub(super) began: Duration,
+    /// The end of the log on a majority of JournalNodes, which was read before `log`.
+    pub(super) journal: Option<JournalEnd>,
+    pub(super) log: Option<EditLogState>,
+}
+
+/// What a failover would find while a sync is pending.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct StallSurvey {
+    /// The total time for which the NameNode has responded to health checks.
+    pub(super) running_time: Duration,
+    pub(super) can_journal_write: bool,
+    pub(super) has_ready_standby: bool,
+}
+
+/// Why a stall causes no failover.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, derive_more::Display)]
+pub(super) enum StallObstacle {
+    #[display("the site files show an unsafe client timeout, which `zkfc-rs doctor` explains")]
+    UnsafeTimeout,
+    #[display("it has not seen when the stall began")]
+    UnknownStart,
+    #[display("fencing could no longer finish before the clients retry")]
+    TooLate,
+    #[display("automatic failover is paused, or the controller does not hold the lock")]
+    NotInControl,
+    #[display("no majority of the JournalNodes is known to be able to write")]
+    NoJournalQuorum,
+    #[display("no standby is ready to take over")]
+    NoStandby,
+}
+
+/// The state of a sync that two polls have found pending.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum StallVerdict {
+    /// A failover follows if the sync stays pending.
+    Waiting,
+    FailOver,
+    Blocked(StallObstacle),
+}
+
+/// The polls of one term of an active NameNode.
+#[derive(Debug, Default)]
+pub(super) struct StallHistory {
+    /// The latest state of the edit log, and the start of the poll that read it.
+    last: Option<(EditLogState, Duration)>,
+    last_synced: Option<u64>,
+    /// A time before which no pending sync can have begun.
+    healthy_at: Option<Duration>,
+    /// Whether the next poll must read the JournalNodes.
+    is_suspected: bool,
+    /// A state whose unsynced edits, such as access times, are known to be waiting for no sync.
+    harmless: Option<EditLogState>,
+    pending: Option<PendingSync>,
+}
+
+#[derive(Debug)]
+struct PendingSync {
+    journal: JournalEnd,
+    is_confirmed: bool,
+    /// The time in which the NameNode has run, and the JournalNodes could write.
+    counted: Duration,
+    survey: Option<StallSurvey>,
+    has_begun_failover: bool,
+}
+
+impl StallHistory {
+    /// Returns the transaction from which the next poll must read the JournalNodes, if it must.
+    pub(super) fn journal_query(&self) -> Option<u64> {
+        self.is_suspected.then(|| self.last_synced.unwrap_or(0))
+    }
+
+    /// Whether the latest poll must be followed by a survey.
+    pub(super) fn needs_survey(&self) -> bool {
+        self.pending.is_some()
+    }
+
+    pub(super) fn record_poll(&mut self, poll: StallPoll) {
+        let previous = self.last;
+        if self.has_progressed(poll) {
+            self.pending = None;
+            self.healthy_at = previous.map(|(_, at)| at);
+        }
+        let Some(log) = poll.log else {
+            self.pending.take_if(|pending| !pending.is_confirmed);
+            self.is_suspected = self.pending.is_some();
+            return;
+        };
+        let has_stood_still = log.synced_txid() == self.last_synced;
+        self.last = Some((log, poll.began));
+        self.last_synced = log.synced_txid().or(self.last_synced);
+        match (&mut self.pending, poll.journal) {
+            (Some(pending), _) => pending.is_confirmed = true,
+            (None, Some(journal)) if log.is_sync_pending(journal.txid) => {
+                self.pending = Some(PendingSync::new(journal));
+            }
+            // A sync for an edit of the previous poll would have reached the JournalNodes by now.
+            (None, Some(journal)) if log.synced_txid() == Some(journal.txid) => {
+                self.harmless = previous.map(|(earlier, _)| earlier).filter(|it| *it == log);
+                self.healthy_at = Some(poll.began);
+            }
+            (None, _) => {}
+        }
+        let is_synced = matches!(log, EditLogState::Open { written, synced } if written <= synced);
+        let is_healthy = self.pending.is_none() && (is_synced || self.harmless == Some(log));
+        if is_healthy {
+            self.healthy_at = Some(poll.began);
+        }
+        self.is_suspected =
+            log == EditLogState::Locked || has_stood_still && !is_healthy && self.pending.is_none();
+    }
+
+    /// Whether the NameNode has finished a sync, or a step of a roll, since the previous poll.
+    fn has_progressed(&self, poll: StallPoll) -> bool {
+        let pending = self.pending.as_ref().map(|pending| pending.journal);
+        match poll.log.and_then(EditLogState::synced_txid) {
+            Some(synced) => {
+                Some(synced) != self.last_synced || pending.is_some_and(|end| synced >= end.txid)
+            }
+            None => pending.is_some() && poll.journal > pending,
+        }
+    }
+
+    pub(super) fn record_survey(&mut self, survey: StallSurvey) {
+        let Some(pending) = &mut self.pending else { return };
+        if let Some(earlier) = pending.survey.replace(survey)
+            && earlier.can_journal_write
+            && survey.can_journal_write
+        {
+            pending.counted += survey.running_time.saturating_sub(earlier.running_time);
+        }
+    }
+
+    /// Returns how long the stall has lasted at most.
+    pub(super) fn age(&self, now: Duration) -> Option<Duration> {
+        self.healthy_at.map(|at| now.saturating_sub(at))
+    }
+
+    /// Decides about a pending sync, if there is one. A failover that has begun releases the lock,
+    /// so it continues without the lock, until it would be too late.
+    pub(super) fn decide(
+        &mut self,
+        now: Duration,
+        limits: StallLimits,
+        is_in_control: bool,
+    ) -> Option<StallVerdict> {
+        let age = self.age(now);
+        let pending = self.pending.as_mut().filter(|pending| pending.is_confirmed)?;
+        let survey = pending.survey?;
+        let obstacle = match (limits.latest_start, age) {
+            (None, _) => StallObstacle::UnsafeTimeout,
+            (_, None) => StallObstacle::UnknownStart,
+            (latest, age) if age > latest => StallObstacle::TooLate,
+            _ if pending.has_begun_failover => return Some(StallVerdict::FailOver),
+            _ if !is_in_control => StallObstacle::NotInControl,
+            _ if !survey.can_journal_write => StallObstacle::NoJournalQuorum,
+            _ if !survey.has_ready_standby => StallObstacle::NoStandby,
+            _ if pending.counted < limits.threshold => return Some(StallVerdict::Waiting),
+            _ => {
+                pending.has_begun_failover = true;
+                return Some(StallVerdict::FailOver);
+            }
+        };
+        Some(StallVerdict::Blocked(obstacle))
+    }
+}
+
+impl PendingSync {
+    fn new(journal: JournalEnd) -> Self {
+        let counted = Duration::ZERO;
+        Self { journal, is_confirmed: false, counted, survey: None, has_begun_failover: false }
+    }
+}
+
+#[cfg(test)]
+mod tests;

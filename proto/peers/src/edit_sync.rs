@@ -1,0 +1,133 @@
+//! The evidence that an active NameNode does not finish a sync of its edit log, for example because
+//! its local disk hangs. The controller and the monitoring apply their own thresholds to it.
+//!
+//! A NameNode syncs to the JournalNodes first, and then to its own disks. If the JournalNodes have a
+//! transaction that the NameNode does not report as synced, a local sync is therefore pending. An
+//! edit that needs no sync, such as an access time on Hadoop 2, has not reached the JournalNodes.
+//!
+//! The calls go to the service address and need no namespace lock, so they also work while all
+//! client handlers are blocked, and while a roll waits for an earlier sync. They do need the lock of
+//! the edit log, which a roll holds during its own disk operations. A blocked call occupies a
+//! handler, so a probe has only one such call in flight.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
+
+use hadoop_conf::HostPort;
+use hadoop_ipc::client::{ClientError, Identity};
+use hadoop_process::task;
+use parking_lot::Mutex;
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+
+use crate::file_system::FileSystemClient;
+use crate::poll_error::of_call;
+use crate::poller::DenialCache;
+
+/// The timeout of a call. It is meant to expire only if the NameNode's host has disappeared.
+const CALL_TIMEOUT: Duration = Duration::from_secs(900);
+
+/// The time after which the probe finds out whether its call is waiting for the edit log.
+const LOCK_TEST_DELAY: Duration = Duration::from_secs(1);
+
+/// The state of an active NameNode's edit log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum EditLogState {
+    /// The edit log accepts edits.
+    Open {
+        /// The last transaction in memory.
+        written: u64,
+        /// The last transaction that is synced to the JournalNodes and to all local disks.
+        synced: u64,
+    },
+    /// A call is waiting for the lock of the edit log, so the NameNode cannot log any edit. The
+    /// NameNode has answered a later call, so the first call is not merely queued.
+    Locked,
+}
+
+impl EditLogState {
+    /// Whether a sync is pending, given the last transaction of a majority of JournalNodes. That
+    /// transaction must have been read before this state, or must not have changed since.
+    pub fn is_sync_pending(self, journal_txid: u64) -> bool {
+        self.synced_txid().is_none_or(|synced| synced < journal_txid)
+    }
+
+    /// Returns the last synced transaction, unless the edit log is locked.
+    pub fn synced_txid(self) -> Option<u64> {
+        match self {
+            Self::Open { synced, .. } => Some(synced),
+            Self::Locked => None,
+        }
+    }
+}
+
+/// Reads the [`EditLogState`] of one NameNode. The caller must be a superuser.
+pub struct EditLogProbe {
+    calls: Arc<ProbeCalls>,
+    /// The result of the latest calls. The channel is open while they are in flight.
+    latest: Mutex<Option<watch::Receiver<Option<EditLogState>>>>,
+}
+
+struct ProbeCalls {
+    client: FileSystemClient,
+    denials: DenialCache,
+    last_synced: AtomicU64,
+}
+
+impl EditLogProbe {
+    /// Creates a probe for the NameNode's service address.
+    pub fn new(address: &HostPort, identity: Identity) -> Self {
+        let client = FileSystemClient::new(address, identity, CALL_TIMEOUT);
+        let calls = ProbeCalls { client, denials: DenialCache::default(), last_synced: 0.into() };
+        Self { calls: Arc::new(calls), latest: Mutex::default() }
+    }
+
+    /// Returns the current state, or `None` if the NameNode has not revealed it within `limit`.
+    pub async fn read(&self, limit: Duration) -> Option<EditLogState> {
+        let mut result = {
+            let mut latest = self.latest.lock();
+            latest.take_if(|result| result.has_changed().is_err());
+            latest.get_or_insert_with(|| self.send()).clone()
+        };
+        *timeout(limit, result.wait_for(Option::is_some)).await.ok()?.ok()?
+    }
+
+    fn send(&self) -> watch::Receiver<Option<EditLogState>> {
+        let (sender, result) = watch::channel(None);
+        let calls = Arc::clone(&self.calls);
+        task::spawn(async move {
+            let txids = async { calls.read_txids().await.map_err(|error| of_call(&error)) };
+            let test_lock = async {
+                sleep(LOCK_TEST_DELAY).await;
+                if calls.client.trash_interval().await.is_ok() {
+                    // After a GC pause, both calls return at about the same time.
+                    sleep(LOCK_TEST_DELAY).await;
+                    sender.send_replace(Some(EditLogState::Locked));
+                }
+                sender.closed().await;
+            };
+            tokio::select! {
+                biased;
+                state = calls.denials.call(txids) => drop(sender.send_replace(state.ok().flatten())),
+                () = test_lock => {}
+            }
+        });
+        result
+    }
+}
+
+impl ProbeCalls {
+    async fn read_txids(&self) -> Result<Option<EditLogState>, ClientError> {
+        let written = self.client.last_txid().await?;
+        // An idle NameNode needs only one call.
+        let synced = match self.last_synced.load(Relaxed) {
+            synced if synced == written => synced,
+            _ => self.client.synced_txid().await?,
+        };
+        self.last_synced.store(synced, Relaxed);
+        // During a transition, the NameNode reports -1 as written, or 0 as synced.
+        Ok((written.cast_signed() > 0 && synced > 0).then_some(EditLogState::Open { written, synced }))
+    }
+}
