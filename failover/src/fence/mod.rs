@@ -24,7 +24,8 @@
 //! | 0 | in use, but `/proc` shows that the killed processes are still exiting | fenced |
 //! | 0 | otherwise in use, or no probe works | not fenced (Hadoop: fenced) |
 //! | 1: no process, or no permission | free | fenced |
-//! | 1 | in use | not fenced; the reason names the user without permission |
+//! | 1 or 127 | in use, but only by exiting threads of a process whose main thread has exited | fenced (Hadoop: not) |
+//! | 1 | otherwise in use | not fenced; the reason names the user without permission |
 //! | 1 | no probe works: no tool, a name that does not resolve | not fenced (Hadoop: fenced) |
 //! | 127: no `fuser` | in use, owner known to `ss -ltnp` or `lsof`, killed, then free | fenced (Hadoop: not) |
 //! | 127 | free | fenced (Hadoop: not) |

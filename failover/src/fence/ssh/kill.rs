@@ -4,6 +4,7 @@ use tokio::time::{Instant, sleep};
 use tracing::info;
 
 use super::connection::{CommandResult, Connection};
+use super::exiting::{are_exiting, is_held_by_exiting_threads};
 use super::output::log_output;
 use super::probe::{
     CHECK_INTERVAL, EXIT_TIMEOUT, LIST, Listening, Probe, ProbeFailure, SBIN, owners_in_last_line,
@@ -134,12 +135,12 @@ impl Kill<'_> {
             Listening::No(by) => {
                 Outcome::Fenced(format!("{by} shows that no process is listening on port {port}"))
             }
-            Listening::Yes(by) => Outcome::NotFenced(format!(
+            Listening::Yes(by) => self.without_owner(format!(
                 "{by} shows that port {port} is in use, but {} is not allowed to see or kill the \
                  listening process. Use sshfence(USER) to log in as root or as the user that runs \
                  the NameNode, or use shell(SCRIPT) with a script that runs sudo on the target",
                 self.user
-            )),
+            )).await,
             Listening::Unknown(why) => Outcome::NotFenced(no_proof(port, &why)),
         }
     }
@@ -156,12 +157,12 @@ impl Kill<'_> {
             Listening::Yes(_) => {}
         }
         let Some((owners, by)) = owners(self.connection, port).await else {
-            return Outcome::NotFenced(format!(
+            return self.without_owner(format!(
                 "port {port} is in use, but fuser is not installed on the target, and {} cannot \
                  see the process with ss or lsof. Install psmisc on the target, and log in as root \
                  or as the user that runs the NameNode",
                 self.user
-            ));
+            )).await;
         };
         let pids: Vec<String> = owners.iter().map(u32::to_string).collect();
         let pids = pids.join(" ");
@@ -183,16 +184,15 @@ impl Kill<'_> {
         }
     }
 
-    /// Whether all processes in the last line of `pids` are exiting after a SIGKILL.
-    async fn are_exiting(&self, pids: &str) -> bool {
-        let Some(pids) = owners_in_last_line(pids) else { return false };
-        for pid in pids {
-            let status = self.connection.run(&format!("cat /proc/{pid}/status")).await.success();
-            if !status.is_some_and(|status| is_exiting(&status)) {
-                return false;
-            }
+    /// Returns the outcome for a port whose owner is not visible. `why` explains a failure.
+    async fn without_owner(&self, why: String) -> Outcome {
+        let port = self.probe.port;
+        match is_held_by_exiting_threads(self.connection, port).await {
+            true => Outcome::Fenced(format!(
+                "the process on port {port} is still exiting, but can no longer serve requests"
+            )),
+            false => Outcome::NotFenced(why),
         }
-        true
     }
 
     /// Checks the port until it is free. `pids` lists the killed processes.
@@ -216,7 +216,7 @@ impl Kill<'_> {
                 }
                 Listening::Yes(by) if started.elapsed() > EXIT_TIMEOUT => {
                     // A failure would run the next method, which may power off the host.
-                    if self.are_exiting(pids).await {
+                    if are_exiting(self.connection, pids).await {
                         return Outcome::Fenced(format!(
                             "{done}; the process is still exiting, but can no longer serve requests"
                         ));
@@ -231,17 +231,6 @@ impl Kill<'_> {
             }
         }
     }
-}
-
-/// Whether `/proc/PID/status` describes a process that has received SIGKILL and may still hold its
-/// ports. Such a process never runs its own code again, but the kernel frees its memory before
-/// closing its sockets. A zombie without other threads holds no port.
-fn is_exiting(status: &str) -> bool {
-    const SIGKILL_MASK: u64 = 1 << 8;
-    let field = |name| status.lines().find_map(|line| line.strip_prefix(name)).map(str::trim);
-    let pending = field("ShdPnd:").and_then(|mask| u64::from_str_radix(mask, 16).ok());
-    let has_exited = field("State:") == Some("Z (zombie)") && field("Threads:") == Some("1");
-    pending.is_some_and(|mask| mask & SIGKILL_MASK != 0) && !has_exited
 }
 
 /// Returns the processes that listen on the port, and the tool that found them. Returns `None` if

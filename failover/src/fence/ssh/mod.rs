@@ -4,6 +4,7 @@ mod channel;
 mod check;
 mod connection;
 mod control_master;
+mod exiting;
 mod kill;
 mod output;
 mod place;
