@@ -39,6 +39,7 @@ mod lost_active {
     mod fencing_login;
     mod javas_fencing;
     mod open_login;
+    mod retries;
     mod user_hosts;
     mod waiting_clients;
 }

@@ -217,7 +217,9 @@ impl Lease {
                     (Phase::OnProbation { has_reported_active: false }, Some(LeaseAction::Resume))
                 }
             },
-            (Phase::Suspended, true) if self.suspensions.total >= MAX_SUSPENSION && has_open_segment() => {
+            (Phase::Suspended, true)
+                if self.suspensions.total >= MAX_SUSPENSION && has_open_segment() =>
+            {
                 (self.phase, Some(LeaseAction::KillAfterSuspension))
             }
             (Phase::OnProbation { has_reported_active: true }, true) => {
@@ -351,7 +353,11 @@ mod tests {
     }
 
     /// Returns the second of the kill, if the lease is renewed in the given seconds.
-    fn killed_at(mut lease: Lease, is_renewed: impl Fn(u64) -> bool, is_active: bool) -> Option<u64> {
+    fn killed_at(
+        mut lease: Lease,
+        is_renewed: impl Fn(u64) -> bool,
+        is_active: bool,
+    ) -> Option<u64> {
         (3..600).find(|second| {
             if is_renewed(*second) {
                 lease.renew_by_lock(at(*second));

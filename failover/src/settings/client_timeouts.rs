@@ -115,7 +115,11 @@ impl CallTimeouts {
 }
 
 /// Reads a timeout or a count. Hadoop treats a negative value like 0.
-pub(crate) fn non_negative(conf: &Configuration, key: &str, default: i32) -> Result<u64, ConfError> {
+pub(crate) fn non_negative(
+    conf: &Configuration,
+    key: &str,
+    default: i32,
+) -> Result<u64, ConfError> {
     Ok(u64::try_from(conf.int_or(key, default)?).unwrap_or(0))
 }
 

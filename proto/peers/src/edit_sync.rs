@@ -128,6 +128,7 @@ impl ProbeCalls {
         };
         self.last_synced.store(synced, Relaxed);
         // During a transition, the NameNode reports -1 as written, or 0 as synced.
-        Ok((written.cast_signed() > 0 && synced > 0).then_some(EditLogState::Open { written, synced }))
+        Ok((written.cast_signed() > 0 && synced > 0)
+            .then_some(EditLogState::Open { written, synced }))
     }
 }

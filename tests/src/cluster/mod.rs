@@ -25,8 +25,8 @@ pub use loopback::{
 };
 pub(crate) use loopback::{base_site, user};
 pub use namespaces::{
-    HostClock, JOURNALS, JournalDisk, NAMENODES, Namespaces, QUORUM, Restart, UserHosts,
-    UserProcess, compile_sync_delay,
+    FrozenDisk, HostClock, JOURNALS, JournalDisk, NAMENODES, Namespaces, QUORUM, Restart, SlowDisk,
+    UserHosts, UserProcess, compile_sync_delay,
 };
-pub(crate) use namespaces::{ZOOKEEPER_PORT, ZOOKEEPERS, ZooKeeperDisk};
+pub(crate) use namespaces::{ZOOKEEPER_PORT, ZOOKEEPERS};
 pub use znodes::ElectorZnodes;

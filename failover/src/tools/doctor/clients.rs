@@ -18,7 +18,10 @@ use tokio::time::timeout;
 
 use super::{Finding, Verdict};
 use crate::fence::MethodKind;
-use crate::settings::client_timeouts::{CallTimeouts, ClientGeneration, DEFAULT_CALL_TIMEOUT, PING_INTERVAL_KEY, PING_KEY, non_negative, safe_call_timeout};
+use crate::settings::client_timeouts::{
+    CallTimeouts, ClientGeneration, DEFAULT_CALL_TIMEOUT, PING_INTERVAL_KEY, PING_KEY,
+    non_negative, safe_call_timeout,
+};
 use crate::settings::keys::GRACEFUL_CONNECT_TIMEOUT;
 use crate::settings::{
     ControllerSettings, NameserviceSettings, StartFailure, local_controller_conf,
@@ -178,7 +181,9 @@ impl ClientTimeouts {
             None if site.lacks_stall_failover => {
                 "can keep answering indefinitely unless its controller is zkfc-rs".to_owned()
             }
-            None => "can keep answering indefinitely, as a timeout of the controller is 0".to_owned(),
+            None => {
+                "can keep answering indefinitely, as a timeout of the controller is 0".to_owned()
+            }
         };
         Some(format!(
             "a retried operation can report success for a lost edit, because a client of {client} \

@@ -223,7 +223,7 @@ impl NameservicePoller {
             let mut watch = earlier;
             let stall = watch.observe(
                 own_txid,
- journal.majority_txid(),
+                journal.majority_txid(),
                 polled.edit_log,
                 now_ms(),
                 threshold_ms,

@@ -109,9 +109,7 @@ mod tests {
     fn only_journalnodes_stuck_below_the_namenodes_txid_are_a_stall() {
         let confirmed = |polls: [Option<(u64, u64)>; 3]| {
             let mut watch = UnsyncedEditsWatch::default();
-            let stalls = (0..)
-                .zip(polls)
-                .map(|(poll, txids)| {
+            let stalls = (0..).zip(polls).map(|(poll, txids)| {
                 let (own, journal) = txids.unzip();
                 watch.observe(own, journal, None, poll * 7000, THRESHOLD_MS)
             });

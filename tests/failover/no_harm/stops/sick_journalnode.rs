@@ -1,10 +1,7 @@
 //! Reboots of the active NameNode's host while the quorum needs that host's JournalNode.
 
-use std::os::unix::fs::MetadataExt;
-use std::path::Path;
-use std::process::Command;
-
 use anyhow::Context;
+use system_tests::cluster::FrozenDisk;
 
 use super::*;
 
@@ -58,24 +55,6 @@ fn a_takeover_does_not_count_a_journalnode_with_a_hung_disk() {
         let _frozen = FrozenDisk::freeze(&JournalDisk::seen_by(pid))?;
         cluster.reboot_slowly(active, standby, "has not completed a test write")
     });
-}
-
-/// A file system that blocks all writes until this value is dropped.
-struct FrozenDisk(PathBuf);
-
-impl FrozenDisk {
-    fn freeze(root: &Path) -> Result<Self> {
-        // `fsfreeze` must never be applied to the file system that holds the work directory.
-        ensure!(root.metadata()?.dev() != root.join("..").metadata()?.dev(), "not a mount point");
-        ensure!(Command::new("fsfreeze").arg("--freeze").arg(root).status()?.success());
-        Ok(Self(root.to_owned()))
-    }
-}
-
-impl Drop for FrozenDisk {
-    fn drop(&mut self) {
-        drop(Command::new("fsfreeze").arg("--unfreeze").arg(&self.0).status());
-    }
 }
 
 #[test]

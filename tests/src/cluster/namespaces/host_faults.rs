@@ -1,6 +1,7 @@
 use std::fs::{self, File, OpenOptions};
 use std::io::{Seek, SeekFrom};
-use std::os::unix::fs::FileExt;
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
@@ -81,6 +82,33 @@ mount -o loop,errors=remount-ro "$1" "$2"
 rm -f "$2"/ballast
 shift 2
 exec "$@""#;
+
+/// A file system that blocks all writes until this value is dropped. The handle keeps it reachable
+/// after the process that has mounted it was killed.
+#[derive(Debug)]
+pub struct FrozenDisk(File);
+
+impl FrozenDisk {
+    /// Freezes the file system that is mounted at `root`.
+    pub fn freeze(root: &Path) -> Result<Self> {
+        // `fsfreeze` must never be applied to the file system that holds the work directory.
+        ensure!(root.metadata()?.dev() != root.join("..").metadata()?.dev(), "not a mount point");
+        let disk = Self(File::open(root)?);
+        disk.fsfreeze("--freeze").map(|()| disk)
+    }
+
+    fn fsfreeze(&self, option: &str) -> Result<()> {
+        let root = format!("/proc/{}/fd/{}", std::process::id(), self.0.as_raw_fd());
+        ensure!(Command::new("fsfreeze").args([option, &root]).status()?.success(), "{option}");
+        Ok(())
+    }
+}
+
+impl Drop for FrozenDisk {
+    fn drop(&mut self) {
+        drop(self.fsfreeze("--unfreeze"));
+    }
+}
 
 /// A small file system of its own for a host's journal, which can be filled and broken.
 /// A host that was given none keeps its journal with everything else.

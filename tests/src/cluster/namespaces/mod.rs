@@ -22,14 +22,13 @@ use super::startup::{self, Backend, namenode_id};
 use crate::hadoop::{FailoverControllerKind, HdfsClient, JournalNodeKind, NameNode, Site, java};
 use crate::inspect::JournalDir;
 use crate::lab::Lab;
-use crate::process::{Daemon, built_binary, run_to_end, wait_until};
+use crate::process::{Daemon, Launcher, built_binary, run_to_end, wait_until};
 use crate::ssh::Sshd;
 
 pub use build::Namespaces;
-pub use host_faults::{HostClock, JournalDisk};
+pub use host_faults::{FrozenDisk, HostClock, JournalDisk};
 pub use processes::{Restart, UserProcess};
-pub(crate) use slow_disk::ZooKeeperDisk;
-pub use slow_disk::compile_sync_delay;
+pub use slow_disk::{SlowDisk, compile_sync_delay};
 pub(crate) use zookeeper::{ZOOKEEPER_PORT, ZOOKEEPERS};
 
 /// The hosts with a JournalNode.
@@ -230,6 +229,13 @@ impl UserHosts {
         let mut command = self.namenode(name, &[])?;
         command.env("_JAVA_OPTIONS", options);
         let daemon = self.spawn(name, "namenode", command)?;
+        self.namenodes.insert(name.to_owned(), daemon);
+        Ok(())
+    }
+
+    /// Starts a NameNode under a launcher of its host, such as that of a faulty disk.
+    pub fn start_namenode_under(&mut self, name: &str, launcher: &Launcher) -> Result<()> {
+        let daemon = self.spawn(name, "namenode", java(launcher, &self.conf, NameNode::CLASS)?)?;
         self.namenodes.insert(name.to_owned(), daemon);
         Ok(())
     }

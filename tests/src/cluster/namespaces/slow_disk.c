@@ -1,5 +1,5 @@
 /* Delays every fdatasync by the number of milliseconds in a file, if that file exists. The harness preloads this library
- * into the ZooKeeper servers, and into the processes of the journal benchmark. */
+ * into ZooKeeper servers and NameNodes, and into the processes of the journal benchmark. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <stdio.h>

@@ -26,19 +26,20 @@ fn compile(library: &Path, delay_file: &Path) -> Result<()> {
     compile_c(include_str!("slow_disk.c"), &["-shared", "-fPIC", &define], library)
 }
 
-/// The disk of a host's ZooKeeper server. It has no delay at first.
+/// The disk of a host's ZooKeeper server or NameNode. It has no delay at first.
 #[derive(Debug)]
-pub(crate) struct ZooKeeperDisk<'a> {
+pub struct SlowDisk<'a> {
     host: &'a LabHost,
 }
 
-impl<'a> ZooKeeperDisk<'a> {
-    pub(crate) fn of(host: &'a LabHost) -> Self {
+impl<'a> SlowDisk<'a> {
+    /// Returns the disk of this host.
+    pub fn of(host: &'a LabHost) -> Self {
         Self { host }
     }
 
     /// Compiles the library if necessary, and returns a launcher whose processes use this disk.
-    pub(super) fn prepare_launcher(&self) -> Result<Launcher> {
+    pub fn prepare_launcher(&self) -> Result<Launcher> {
         let library = self.host.var_hadoop().join(LIBRARY);
         if !library.exists() {
             compile(&library, &Path::new("/var/hadoop").join(DELAY_FILE))?;
@@ -47,7 +48,7 @@ impl<'a> ZooKeeperDisk<'a> {
     }
 
     /// Delays each `fdatasync` that starts from now on.
-    pub(crate) fn set_delay(&self, delay: Duration) -> Result<()> {
+    pub fn set_delay(&self, delay: Duration) -> Result<()> {
         Ok(fs::write(self.host.var_hadoop().join(DELAY_FILE), delay.as_millis().to_string())?)
     }
 }

@@ -5,7 +5,7 @@ use std::net::SocketAddrV4;
 
 use anyhow::Result;
 
-use super::{QUORUM, STEP_TIMEOUT, UserHosts, ZooKeeperDisk};
+use super::{QUORUM, STEP_TIMEOUT, SlowDisk, UserHosts};
 use crate::cluster::ElectorZnodes;
 use crate::hadoop::zookeeper;
 use crate::lab::Lab;
@@ -42,7 +42,7 @@ impl UserHosts {
     }
 
     pub(super) fn start_zookeeper_server(&mut self, name: &str) -> Result<()> {
-        let launcher = ZooKeeperDisk::of(self.lab.host(name)?).prepare_launcher()?;
+        let launcher = SlowDisk::of(self.lab.host(name)?).prepare_launcher()?;
         let mut command = zookeeper(&launcher, &self.conf)?;
         command.arg("/var/hadoop/zoo.cfg");
         self.zookeepers.insert(name.to_owned(), self.spawn(name, "zookeeper", command)?);

@@ -13,7 +13,7 @@ use test_support::fencing::Fencing;
 use test_support::schedule::{Schedule, TimedFault};
 
 use super::Testbed;
-use crate::cluster::{NAMENODES, QUORUM, UserProcess, ZOOKEEPER_PORT, ZOOKEEPERS, ZooKeeperDisk};
+use crate::cluster::{NAMENODES, QUORUM, SlowDisk, UserProcess, ZOOKEEPER_PORT, ZOOKEEPERS};
 use crate::compare::probe::Probe;
 use crate::hadoop::FailoverControllerKind;
 use crate::lab::PacketFilter;
@@ -222,7 +222,7 @@ impl Testbed {
             _ => None,
         });
         let delay = Duration::from_millis(delays.max().unwrap_or(0));
-        let set_delay = |name| ZooKeeperDisk::of(self.hosts.lab.host(name)?).set_delay(delay);
+        let set_delay = |name| SlowDisk::of(self.hosts.lab.host(name)?).set_delay(delay);
         ZOOKEEPERS.into_iter().try_for_each(set_delay)
     }
 

@@ -2,10 +2,8 @@ use super::EditLogState::{Locked, Open};
 use super::StallVerdict::{Blocked, FailOver, Waiting};
 use super::*;
 
-const LIMITS: StallLimits = StallLimits {
-    threshold: Duration::from_secs(45),
-    latest_start: Some(Duration::from_secs(85)),
-};
+const LIMITS: StallLimits =
+    StallLimits { threshold: Duration::from_secs(45), latest_start: Some(Duration::from_secs(85)) };
 
 /// The state of a cluster in one second.
 #[derive(Clone, Copy)]

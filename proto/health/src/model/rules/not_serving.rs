@@ -132,8 +132,8 @@ fn stalled(
     };
     let stop = step(stop, situation.command(Daemon::NameNode(active), Verb::Stop), at);
     let outlook = active.stall_outlook.as_deref();
-    let outlook =
-        outlook.unwrap_or("No failover is expected as long as the NameNode passes its health checks.");
+    let outlook = outlook
+        .unwrap_or("No failover is expected as long as the NameNode passes its health checks.");
     let mut steps = vec![check];
     steps.extend(situation.ns.failing_beside_active().is_none().then_some(stop));
     steps.extend(usual.steps);
