@@ -45,7 +45,7 @@ fn start(
     hosts.start_controller("nn01", Rust)?;
     hosts.await_state("nn1", "active")?;
     hosts.start_controller("nn02", Rust)?;
-    hosts.await_logged("nn02", "transitioned to standby")?;
+    hosts.await_logged("nn02", "the NameNode is now standby")?;
     Ok(hosts)
 }
 

@@ -105,7 +105,7 @@ fn planted_faults_are_found_each_with_its_fix() {
         expect(&report, "znodes", "/hadoop-ha/nsd1907", "doubtful", "ha.zookeeper.acl")?;
         // No NameNode reports its version, so the settings for every version are printed.
         for (version, setting) in
-            [("Hadoop 2.7", "ipc.client.ping=false"), ("Hadoop 3.4", "rpc-timeout.ms=30000")]
+            [("Hadoop 2.7", "ipc.client.ping=false"), ("Hadoop 3.4", "rpc-timeout.ms=120000")]
         {
             let row = finding(&report, "clients", version)?;
             ensure!(row["remedy"].as_str().is_some_and(|text| text.contains(setting)), "{row:#}");

@@ -108,7 +108,8 @@ impl Outage {
         Some(Duration::from_secs(match self {
             Self::JournalOutage => 60,
             Self::Hang => 50,
-            Self::Partition | Self::PowerLoss => 30,
+            Self::Partition => 60,
+            Self::PowerLoss => 120,
             Self::LongJournalOutage | Self::ClientsOnly => return None,
             _ => 0,
         }))
