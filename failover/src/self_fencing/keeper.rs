@@ -140,11 +140,12 @@ impl LeaseKeeper {
             return;
         }
         let is_outdated = store.may_predate_promotion(&self.own, &record).await;
-        let terms =
-            record.terms.filter(|_| !is_outdated).map(|terms| (terms.journal_nodes, terms.epochs));
-        let (journal_nodes, epochs) = terms.unwrap_or_default();
+        let terms = record.terms.filter(|_| !is_outdated);
+        let renewed_at = terms.as_ref().and_then(|it| it.renewed_at_ms).map(Duration::from_millis);
+        let (journal_nodes, epochs) =
+            terms.map(|terms| (terms.journal_nodes, terms.epochs)).unwrap_or_default();
         let lease = if process.is_stopped() {
-            Lease::of_suspended(epochs)
+            Lease::of_suspended(epochs).suspended_after(renewed_at)
         } else if store.withdraw(&self.own).await == Ok(true) || epochs.is_empty() {
             return;
         } else {
@@ -310,6 +311,7 @@ impl LeaseKeeper {
             process: process.identity(),
             journal_nodes: journal.nodes(),
             epochs,
+            renewed_at_ms: Some(since_boot().as_millis() as u64),
         };
         if let Err(problem) = store.offer(&self.own, Some(terms)).await {
             debug!("cannot renew the lease record: {problem}");

@@ -121,6 +121,12 @@ impl Lease {
         Self { phase: Phase::Suspended, ..Self::new(Duration::ZERO, epochs) }
     }
 
+    /// Counts all time after the last known renewal as suspension.
+    pub(super) fn suspended_after(mut self, renewed_at: Option<Duration>) -> Self {
+        self.suspensions.counted_until = renewed_at.map(|at| at + LEASE_TTL);
+        self
+    }
+
     /// Replaces the epochs that count as this NameNode's own. The controller must have held the
     /// lock while it read them, or else they could include another controller's epoch.
     pub(super) fn learn_epochs(&mut self, epochs: Epochs) {
@@ -208,6 +214,12 @@ impl Lease {
     ) -> Option<LeaseAction> {
         self.suspensions.advance(now, self.is_suspended(), write_timeout);
         let (phase, action) = match (self.phase, self.is_expired(now)) {
+            // This precedes a renewal, because the enforcer may not have run for a long time.
+            (Phase::Suspended, _)
+                if self.suspensions.total >= MAX_SUSPENSION && has_open_segment() =>
+            {
+                (self.phase, Some(LeaseAction::KillAfterSuspension))
+            }
             (Phase::Suspended, false) => (Phase::Serving, Some(LeaseAction::Resume)),
             (_, false) => (Phase::Serving, None),
             (Phase::Serving, true) => (Phase::Suspended, Some(LeaseAction::Suspend)),
@@ -217,11 +229,6 @@ impl Lease {
                     (Phase::OnProbation { has_reported_active: false }, Some(LeaseAction::Resume))
                 }
             },
-            (Phase::Suspended, true)
-                if self.suspensions.total >= MAX_SUSPENSION && has_open_segment() =>
-            {
-                (self.phase, Some(LeaseAction::KillAfterSuspension))
-            }
             (Phase::OnProbation { has_reported_active: true }, true) => {
                 (self.phase, Some(LeaseAction::Kill))
             }
@@ -380,6 +387,15 @@ mod tests {
         assert_eq!(killed_at(suspended(), |it| (43..=60).contains(&it), true), Some(123));
         assert_eq!(killed_at(suspended(), |it| it % 50 >= 20, true), None);
         assert_eq!(killed_at(suspended(), |it| it % 10 == 0, true), Some(87));
+    }
+
+    #[test]
+    fn a_restarted_controller_does_not_resume_a_namenode_after_a_long_suspension() {
+        for (second, action) in [(62, Resume), (63, KillAfterSuspension)] {
+            let mut lease = Lease::of_suspended(OWN.to_vec()).suspended_after(Some(at(0)));
+            lease.renew_by_lock(at(second));
+            assert_eq!(lease.advance(at(second), WRITE_TIMEOUT, || true), Some(action));
+        }
     }
 
     #[test]

@@ -23,6 +23,7 @@ fn terms() -> LeaseTerms {
         process: (4711, 123_456),
         journal_nodes: ["node1:8485", "node2:8485", "node3:8485"].map(str::to_owned).into(),
         epochs: vec![Some(4), Some(4), None],
+        renewed_at_ms: None,
     }
 }
 

@@ -81,7 +81,8 @@ impl SiteFiles {
         Some(keys.map(|key| (*key).to_owned()).collect())
     }
 
-    async fn current(&self) -> Option<Configuration> {
+    /// Reads the files again; `None` if that fails.
+    pub(crate) async fn current(&self) -> Option<Configuration> {
         let reading = async {
             let running = Arc::clone(&self.running).lock_owned().await;
             task::spawn_blocking(move || read(&running)).await.ok()?

@@ -10,6 +10,7 @@
 //! the edit log, which a roll holds during its own disk operations. A blocked call occupies a
 //! handler, so a probe has only one such call in flight.
 
+use std::future::pending;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
@@ -70,6 +71,8 @@ pub struct EditLogProbe {
     latest: Mutex<Option<watch::Receiver<Option<EditLogState>>>>,
 }
 
+type StateSender = watch::Sender<Option<EditLogState>>;
+
 struct ProbeCalls {
     client: FileSystemClient,
     denials: DenialCache,
@@ -98,20 +101,11 @@ impl EditLogProbe {
         let (sender, result) = watch::channel(None);
         let calls = Arc::clone(&self.calls);
         task::spawn(async move {
-            let txids = async { calls.read_txids().await.map_err(|error| of_call(&error)) };
-            let test_lock = async {
-                sleep(LOCK_TEST_DELAY).await;
-                if calls.client.trash_interval().await.is_ok() {
-                    // After a GC pause, both calls return at about the same time.
-                    sleep(LOCK_TEST_DELAY).await;
-                    sender.send_replace(Some(EditLogState::Locked));
-                }
-                sender.closed().await;
-            };
+            let txids = async { calls.read_txids(&sender).await.map_err(|error| of_call(&error)) };
             tokio::select! {
                 biased;
                 state = calls.denials.call(txids) => drop(sender.send_replace(state.ok().flatten())),
-                () = test_lock => {}
+                () = sender.closed() => {}
             }
         });
         result
@@ -119,16 +113,33 @@ impl EditLogProbe {
 }
 
 impl ProbeCalls {
-    async fn read_txids(&self) -> Result<Option<EditLogState>, ClientError> {
-        let written = self.client.last_txid().await?;
+    async fn read_txids(&self, interim: &StateSender) -> Result<Option<EditLogState>, ClientError> {
+        let written = self.reporting_lock(self.client.last_txid(), interim).await?;
         // An idle NameNode needs only one call.
         let synced = match self.last_synced.load(Relaxed) {
             synced if synced == written => synced,
-            _ => self.client.synced_txid().await?,
+            _ => self.reporting_lock(self.client.synced_txid(), interim).await?,
         };
         self.last_synced.store(synced, Relaxed);
         // During a transition, the NameNode reports -1 as written, or 0 as synced.
         Ok((written.cast_signed() > 0 && synced > 0)
             .then_some(EditLogState::Open { written, synced }))
+    }
+
+    /// Waits for a call, and publishes [`EditLogState::Locked`] while a later call has overtaken it.
+    /// In safe mode, the lock keeps no edit waiting, and `saveNamespace` may hold it for a long purge.
+    async fn reporting_lock<T>(&self, call: impl Future<Output = T>, interim: &StateSender) -> T {
+        let test_lock = async {
+            sleep(LOCK_TEST_DELAY).await;
+            if matches!(self.client.is_in_safe_mode().await, Ok(false)) {
+                // After a GC pause, both calls return at about the same time.
+                sleep(LOCK_TEST_DELAY).await;
+                interim.send_replace(Some(EditLogState::Locked));
+            }
+            pending().await
+        };
+        let result = tokio::select! { biased; result = call => result, never = test_lock => never };
+        interim.send_replace(None);
+        result
     }
 }

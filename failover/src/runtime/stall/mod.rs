@@ -134,16 +134,23 @@ impl StallWatch {
     }
 }
 
-/// An invalid client timeout counts as unsafe.
 fn read_limits(settings: &ControllerSettings) -> StallLimits {
-    let timeouts = CallTimeouts::from_conf(&settings.conf).ok();
-    let safe = safe_call_timeout(&settings.conf).ok().flatten();
-    let safe = safe.filter(|_| timeouts.is_some_and(|it| it.early_retry(safe).is_none()));
     let fencing = settings.transitions.graceful_fence_timeout + FENCING_MARGIN;
     StallLimits {
         threshold: settings.health.rpc_timeout,
-        latest_start: safe.map(|safe| safe.saturating_sub(fencing)),
+        latest_start: safe_timeout(settings).unwrap_or_default().saturating_sub(fencing),
     }
+}
+
+fn safe_timeout(settings: &ControllerSettings) -> Option<Duration> {
+    safe_call_timeout(&settings.conf).ok().flatten()
+}
+
+/// Reads the clients' keys again, because a change of them needs no reload of the controller.
+async fn is_timeout_safe(settings: &ControllerSettings) -> bool {
+    let current = settings.site_files.current().await;
+    let timeouts = CallTimeouts::from_conf(current.as_ref().unwrap_or(&settings.conf));
+    timeouts.is_ok_and(|timeouts| timeouts.early_retry(safe_timeout(settings)).is_none())
 }
 
 async fn poll_forever(namenodes: Arc<NameNodes>, term: Arc<Mutex<ActiveTerm>>) {
@@ -159,10 +166,12 @@ async fn poll_forever(namenodes: Arc<NameNodes>, term: Arc<Mutex<ActiveTerm>>) {
         term.lock().history.record_poll(StallPoll { began, journal, log });
         if term.lock().history.needs_survey() {
             let survey = Box::pin(namenodes.survey(SurveyPurpose::Stop, None)).await;
+            let is_timeout_safe = is_timeout_safe(&namenodes.settings).await;
             let mut term = term.lock();
             let running_time = term.running_time;
             term.history.record_survey(StallSurvey {
                 running_time,
+                is_timeout_safe,
                 can_journal_write: survey.journal_quorum.is_ok()
                     && survey.journal_nodes.is_some_and(|count| {
                         count.on_this_host + count.on_other_hosts >= majority(count.configured)

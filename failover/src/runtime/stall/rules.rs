@@ -8,14 +8,17 @@ use hadoop_peers::edit_sync::EditLogState;
 
 use crate::journals::JournalEnd;
 
-/// The times that the site files determine.
+/// The pause between two queries of the JournalNodes, while the unsynced edits are waiting for no
+/// sync. Hadoop 2 leaves access times unsynced for minutes.
+const RECHECK_INTERVAL: Duration = Duration::from_secs(8);
+
+/// The times that the controller's settings determine.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct StallLimits {
     /// How long one sync must have been pending.
     pub(super) threshold: Duration,
-    /// The age of a stall after which fencing might finish later than the clients retry. It is
-    /// `None` if the site files show a client timeout that is not safe.
-    pub(super) latest_start: Option<Duration>,
+    /// The age of a stall after which fencing might finish later than the clients retry.
+    pub(super) latest_start: Duration,
 }
 
 /// One poll of the active NameNode.
@@ -34,6 +37,8 @@ pub(super) struct StallSurvey {
     pub(super) running_time: Duration,
     pub(super) can_journal_write: bool,
     pub(super) has_ready_standby: bool,
+    /// Whether the site files show no client timeout that is too short.
+    pub(super) is_timeout_safe: bool,
 }
 
 /// Why a stall causes no failover.
@@ -65,15 +70,15 @@ pub(super) enum StallVerdict {
 /// The polls of one term of an active NameNode.
 #[derive(Debug, Default)]
 pub(super) struct StallHistory {
-    /// The latest state of the edit log, and the start of the poll that read it.
-    last: Option<(EditLogState, Duration)>,
+    /// The start of the latest poll that has read the state of the edit log.
+    last_read_at: Option<Duration>,
     last_synced: Option<u64>,
     /// A time before which no pending sync can have begun.
     healthy_at: Option<Duration>,
     /// Whether the next poll must read the JournalNodes.
     is_suspected: bool,
-    /// A state whose unsynced edits, such as access times, are known to be waiting for no sync.
-    harmless: Option<EditLogState>,
+    /// The time before which unsynced edits raise no new suspicion.
+    recheck_at: Duration,
     pending: Option<PendingSync>,
 }
 
@@ -99,10 +104,9 @@ impl StallHistory {
     }
 
     pub(super) fn record_poll(&mut self, poll: StallPoll) {
-        let previous = self.last;
         if self.has_progressed(poll) {
             self.pending = None;
-            self.healthy_at = previous.map(|(_, at)| at);
+            self.healthy_at = self.last_read_at;
         }
         let Some(log) = poll.log else {
             self.pending.take_if(|pending| !pending.is_confirmed);
@@ -110,27 +114,28 @@ impl StallHistory {
             return;
         };
         let has_stood_still = log.synced_txid() == self.last_synced;
-        self.last = Some((log, poll.began));
+        self.last_read_at = Some(poll.began);
         self.last_synced = log.synced_txid().or(self.last_synced);
         match (&mut self.pending, poll.journal) {
             (Some(pending), _) => pending.is_confirmed = true,
             (None, Some(journal)) if log.is_sync_pending(journal.txid) => {
                 self.pending = Some(PendingSync::new(journal));
             }
-            // A sync for an edit of the previous poll would have reached the JournalNodes by now.
             (None, Some(journal)) if log.synced_txid() == Some(journal.txid) => {
-                self.harmless = previous.map(|(earlier, _)| earlier).filter(|it| *it == log);
+                self.recheck_at = poll.began + RECHECK_INTERVAL;
                 self.healthy_at = Some(poll.began);
             }
             (None, _) => {}
         }
-        let is_synced = matches!(log, EditLogState::Open { written, synced } if written <= synced);
-        let is_healthy = self.pending.is_none() && (is_synced || self.harmless == Some(log));
-        if is_healthy {
-            self.healthy_at = Some(poll.began);
-        }
-        self.is_suspected =
-            log == EditLogState::Locked || has_stood_still && !is_healthy && self.pending.is_none();
+        self.is_suspected = match log {
+            EditLogState::Locked => true,
+            _ if self.pending.is_some() => false,
+            EditLogState::Open { written, synced } if written <= synced => {
+                self.healthy_at = Some(poll.began);
+                false
+            }
+            EditLogState::Open { .. } => has_stood_still && poll.began >= self.recheck_at,
+        };
     }
 
     /// Whether the NameNode has finished a sync, or a step of a roll, since the previous poll.
@@ -170,10 +175,10 @@ impl StallHistory {
         let age = self.age(now);
         let pending = self.pending.as_mut().filter(|pending| pending.is_confirmed)?;
         let survey = pending.survey?;
-        let obstacle = match (limits.latest_start, age) {
-            (None, _) => StallObstacle::UnsafeTimeout,
-            (_, None) => StallObstacle::UnknownStart,
-            (latest, age) if age > latest => StallObstacle::TooLate,
+        let obstacle = match age {
+            _ if !survey.is_timeout_safe => StallObstacle::UnsafeTimeout,
+            None => StallObstacle::UnknownStart,
+            Some(age) if age > limits.latest_start => StallObstacle::TooLate,
             _ if pending.has_begun_failover => return Some(StallVerdict::FailOver),
             _ if !is_in_control => StallObstacle::NotInControl,
             _ if !survey.can_journal_write => StallObstacle::NoJournalQuorum,

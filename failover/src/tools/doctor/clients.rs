@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use hadoop_conf::keys::{IPC_CLIENT_CONNECT_TIMEOUT, IPC_CLIENT_RPC_TIMEOUT_MS};
+use hadoop_conf::nameservices::shared_journal;
 use hadoop_conf::{ConfError, Configuration};
 use hadoop_health::model::NameserviceInfo;
 use hadoop_peers::web::{Credentials, HttpClient};
@@ -115,8 +116,11 @@ fn keys_only_for_clients(
 #[derive(Clone, Copy, Debug, Default)]
 struct SiteUse {
     is_namenode_host: bool,
-    /// Whether a NameNode has Hadoop's ZKFC or no automatic failover, so that a stall can last.
+    /// Whether a stall can last, because a NameNode has Hadoop's ZKFC, or the nameservice has no
+    /// automatic failover or no JournalNodes.
     lacks_stall_failover: bool,
+    /// Whether a controller has not revealed that it is `zkfc-rs`.
+    has_unknown_controller: bool,
     /// Whether a fencing method is a script or `true`.
     has_shell_method: bool,
     /// The timeout of this host's controller for connecting before such a method, if it has its own.
@@ -168,10 +172,16 @@ impl ClientTimeouts {
 
     /// Describes a client that can retry an operation on a NameNode that cannot commit it.
     fn describe_early_retry(&self, generation: ClientGeneration, site: SiteUse) -> Option<String> {
-        let (client, ms) = match site.lacks_stall_failover {
-            true => (generation, self.calls.timeout_ms(generation)?),
-            false => self.calls.early_retry(self.safe_timeout)?,
+        // A site cannot be blamed for the default of a release that it may not use.
+        let calls = match self.calls.rpc_timeout_ms {
+            None if site.lacks_stall_failover
+                && generation < ClientGeneration::TimeoutByDefault =>
+            {
+                self.calls.with_rpc_timeout(0)
+            }
+            _ => self.calls,
         };
+        let (client, ms) = calls.early_retry(self.safe_timeout)?;
         let survival = match self.safe_timeout {
             Some(safe) => format!(
                 "can keep answering for {} s. Until that is corrected, zkfc-rs does not fail over \
@@ -179,7 +189,7 @@ impl ClientTimeouts {
                 safe.as_secs_f64()
             ),
             None if site.lacks_stall_failover => {
-                "can keep answering indefinitely unless its controller is zkfc-rs".to_owned()
+                "can keep answering indefinitely without zkfc-rs and JournalNodes".to_owned()
             }
             None => {
                 "can keep answering indefinitely, as a timeout of the controller is 0".to_owned()
@@ -281,7 +291,10 @@ pub(super) async fn check(
     let site = SiteUse {
         is_namenode_host,
         lacks_stall_failover: overview.has_manual_failover()
-            || overview.namenodes.iter().any(|node| node.controller.is_hadoop()),
+            || overview.namenodes.iter().any(|node| node.controller.is_hadoop())
+            || shared_journal(conf, Some(&settings.name)).is_err(),
+        has_unknown_controller: (overview.namenodes.iter())
+            .any(|node| overview.needs_controller(node) && node.controller.implementation.is_err()),
         has_shell_method: kinds.any(|kind| kind != MethodKind::Ssh),
         own_connect_timeout_ms: own_connect_timeout.and_then(|ms| u64::try_from(ms).ok()),
     };
@@ -322,6 +335,13 @@ fn findings(
         let (subject, found) = (format!("{nameservice}, {name}"), timeouts.describe(generation));
         let harms = harms(&timeouts, generation, site);
         if harms.is_empty() && timeouts.is_adequate(generation) {
+            if site.has_unknown_controller && timeouts.calls.timeout_ms(generation).is_some() {
+                let found = format!(
+                    "{found}; that is safe only if all controllers are zkfc-rs, and a controller \
+                     could not be queried"
+                );
+                return Finding::unknown(AREA, subject, found);
+            }
             return Finding::good(AREA, subject, found);
         }
         let call_timeout_ms = timeouts.recommended_call_timeout_ms(generation);

@@ -29,6 +29,7 @@ fn lease_record_is_valid_for_two_renewals_plus_session_expiry() {
         process: (7, 9),
         journal_nodes: Vec::new(),
         epochs: Vec::new(),
+        renewed_at_ms: None,
     });
     assert_eq!(record.max_age(SESSION_TIMEOUT), Duration::from_secs(19));
 }

@@ -10,8 +10,12 @@ async fn the_record_names_the_process_and_the_current_epochs() {
     let test = Fixture::leased().await;
     test.journal.set_reply([0, 1], Reply::Epoch(HIGHER_EPOCH));
     test.journal.set_reply([2], Reply::Error);
+    let before_ms = since_boot().as_millis() as u64;
     test.maintain().await;
+    let renewed_at_ms = test.recorded_terms().unwrap().renewed_at_ms;
+    assert!(renewed_at_ms >= Some(before_ms));
     let expected = LeaseTerms {
+        renewed_at_ms,
         renewal_interval_ms: 2000,
         process: test.namenode.process.identity(),
         journal_nodes: test.journal.addresses[CONFIGURED].to_vec(),

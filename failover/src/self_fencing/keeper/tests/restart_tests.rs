@@ -44,9 +44,11 @@ async fn a_restart_continues_a_suspension() {
     let mut test = Fixture::leased().await;
     test.namenode.signal(Signal::STOP);
     test.restart().await;
+    let renewed_at = test.recorded_terms().unwrap().renewed_at_ms.map(Duration::from_millis);
+    let expected = Lease::of_suspended(epochs(OWN_EPOCH)).suspended_after(renewed_at);
+    assert_eq!(test.keeper.enforcer.lease(), Some(expected));
     test.keeper.enforcer.tick();
     test.assert_leased_on(CONFIGURED);
-    assert_eq!(test.keeper.enforcer.lease(), Some(Lease::of_suspended(epochs(OWN_EPOCH))));
     assert_eq!(test.namenode.state(), Suspended);
 }
 

@@ -57,7 +57,7 @@ fn a_controller_with_its_own_connect_timeout_may_share_the_clients_timeout() {
         is_namenode_host: true,
         has_shell_method: true,
         own_connect_timeout_ms: Some(20_000),
-        lacks_stall_failover: false,
+        ..SiteUse::default()
     };
     let rows = check_site(&recommended_settings("2.7.7").unwrap(), &["2.7.7"], site);
     assert!(rows.iter().all(|row| row.verdict == Verdict::Good), "{rows:?}");
@@ -157,6 +157,15 @@ fn with_hadoops_zkfc_no_timeout_is_advised() {
         check_site(&[] as &[(&str, &str)], &[version], site)[0].found.contains("lost edit")
     };
     assert_eq!(["2.7.7", "3.4.3"].map(warns_by_default), [false, true]);
+    let for_spark = check_site(&[(IPC_CLIENT_RPC_TIMEOUT_MS, "30000")], &["2.7.7"], site);
+    assert!(for_spark[0].found.contains("lost edit"), "{for_spark:?}");
+}
+
+#[test]
+fn a_timeout_is_not_approved_beside_an_unknown_controller() {
+    let site = SiteUse { has_unknown_controller: true, ..SiteUse::default() };
+    let rows = check_site(&recommended_settings("2.7.7").unwrap(), &["2.7.7"], site);
+    assert_eq!(rows[0].verdict, Verdict::Unknown);
 }
 
 #[test]
