@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use hadoop_peers::ha_service::NameNodeState;
 
-use crate::model::{ClusterInfo, Health, NameNodeInfo, NameserviceInfo};
+use crate::model::{ClusterInfo, Health, NameNodeInfo, NameserviceInfo, StallSign};
 
 /// The longest wait, which covers a stall, pressure and a controller's check of its host.
 const MAX_CONFIRMATION: Duration = Duration::from_secs(20);
@@ -27,11 +27,12 @@ pub fn confirmation_time(cluster: &ClusterInfo) -> Duration {
 
 fn of_namenode(ns: &NameserviceInfo, node: &NameNodeInfo, now_ms: u64) -> Duration {
     let faults = &node.controller.host_faults;
+    // A pending sync also explains a missing reply, and needs other advice.
     let is_stall_suspected = node.is_active()
-        && node.stall().is_none()
-        && node
-            .stall_signs()
-            .any(|sign| u128::from(sign.threshold_ms) <= MAX_CONFIRMATION.as_millis());
+        && node.stall().is_none_or(|stall| stall.sign == StallSign::NoReply)
+        && node.stall_signs().any(|sign| {
+            !sign.is_confirmed() && u128::from(sign.threshold_ms) <= MAX_CONFIRMATION.as_millis()
+        });
     // The time of the last checkpoint is cached, so a checkpoint may have ended unnoticed.
     let may_have_checkpointed = ns.tailing_delay(node, now_ms).is_some_and(|delay| {
         node.known_progress().own_checkpoint.is_some_and(|(txid, _)| txid == delay.own_txid)
