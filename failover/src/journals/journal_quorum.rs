@@ -127,27 +127,33 @@ impl JournalQuorum {
                 sleep(delay).await;
             }
             let node = &this.clients[index];
+            let mut has_journal = false;
             let status = match (known, write_timeout) {
                 (NodeStatus::Untested, Some(timeout)) => this.await_write(node, timeout).await,
                 (NodeStatus::Untested, None) => Ok(NodeStatus::Writable),
-                _ => this.status(node, limit, hadoop_nodes).await,
+                _ => this.report_within(node, limit, hadoop_nodes).await.map(|report| {
+                    has_journal = report.has_journal == Some(true);
+                    report.status(node.target())
+                }),
             };
             let status = status.unwrap_or_else(|fault| match is_unreachable(&fault) {
                 true => NodeStatus::Missing(fault.to_string()),
                 false => NodeStatus::Writable,
             });
-            (index, status)
+            (index, status, has_journal)
         };
+        let mut is_journal_found = false;
         let mut nodes = vec![NodeStatus::Pending; this.clients.len()];
         let first_call = |index| advance(index, NodeStatus::Pending, Duration::ZERO);
         let mut calls: FuturesUnordered<_> = (0..nodes.len()).map(first_call).collect();
-        while let Some((index, status)) = calls.next().await {
+        while let Some((index, status, has_journal)) = calls.next().await {
             nodes[index] = status.clone();
-            if let Some(verdict) = judge_quorum(&nodes) {
+            is_journal_found |= has_journal;
+            if let Some(verdict) = judge_quorum(&nodes, is_journal_found) {
                 return verdict;
             }
             let may_skip_test =
-                write_timeout.is_some() && !nodes.iter().any(NodeStatus::is_missing);
+                write_timeout.is_some() && !nodes.iter().any(|it| it.is_missing(is_journal_found));
             let delay = match status {
                 // This node may return long before the call to a hung node times out.
                 NodeStatus::Missing(_) => RETRY_INTERVAL,
@@ -196,31 +202,21 @@ impl JournalQuorum {
 
     /// Whether the node shows in time that it can write the journal.
     async fn can_write(&self, node: &JournalNodeClient, limit: Duration) -> Result<bool, Fault> {
-        match self.status(node, limit, &HadoopNodes::default()).await? {
+        match self.report_within(node, limit, &HadoopNodes::default()).await?.status(node.target())
+        {
             NodeStatus::Untested => self.test_write(node, limit).await.map(|()| true),
             status => Ok(status == NodeStatus::Writable),
         }
     }
 
-    /// Returns the status that follows from the node's report. A node with a hung disk still reports
-    /// no obstacle, so it also needs a test write.
-    async fn status(
+    async fn report_within(
         &self,
         node: &JournalNodeClient,
         limit: Duration,
         hadoop_nodes: &HadoopNodes,
-    ) -> Result<NodeStatus, Fault> {
-        let target = node.target();
+    ) -> Result<NodeReport, Fault> {
         let report = self.report(&node.within(limit), hadoop_nodes).await;
-        let report = report.map_err(|error| Fault::new(target, error))?;
-        Ok(match report.obstacle {
-            Some(why) => NodeStatus::Missing(format!("{target}: {why}")),
-            None if report.lacks_journal => {
-                NodeStatus::Unwritable(format!("{target}: the node does not have the journal"))
-            }
-            None if report.is_from_hadoop => NodeStatus::Writable,
-            None => NodeStatus::Untested,
-        })
+        report.map_err(|error| Fault::new(node.target(), error))
     }
 
     /// Makes the node write and sync. A node of a release without that test passes.
@@ -271,12 +267,12 @@ impl JournalQuorum {
                 None => hadoop_nodes.insert(node.target()),
             }
         }
-        let lacks_journal = match self.probe(node, || node.state()).await {
-            Ok(_) => false,
-            Err(error) if is_not_formatted(&error) => true,
+        let has_journal = match self.probe(node, || node.state()).await {
+            Ok(_) => Some(true),
+            Err(error) if is_not_formatted(&error) => Some(false),
             Err(error) => return Err(error),
         };
-        Ok(NodeReport { obstacle: None, lacks_journal, is_from_hadoop: true })
+        Ok(NodeReport { obstacle: None, has_journal, is_from_hadoop: true })
     }
 
     async fn probe<T, F: Future<Output = Result<T, ClientError>>>(

@@ -8,6 +8,8 @@ use hadoop_peers::state::{JournalReport, ShutdownPhase, SyncState};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
+use super::node_status::NodeStatus;
+
 /// How long a node is assumed to remain Hadoop's JournalNode.
 const HADOOP_NODE_TTL: Duration = Duration::from_secs(60);
 
@@ -16,8 +18,24 @@ const HADOOP_NODE_TTL: Duration = Duration::from_secs(60);
 pub(super) struct NodeReport {
     /// The reason why a new active NameNode could not rely on the node.
     pub(super) obstacle: Option<String>,
-    pub(super) lacks_journal: bool,
+    /// Whether the node has the journal; `None` if the report could not be parsed.
+    pub(super) has_journal: Option<bool>,
     pub(super) is_from_hadoop: bool,
+}
+
+impl NodeReport {
+    /// Returns the status of the node that has sent this report. A node with a hung disk still
+    /// reports no obstacle, so it also needs a test write.
+    pub(super) fn status(&self, node: &Target) -> NodeStatus {
+        match &self.obstacle {
+            Some(why) => NodeStatus::Missing(format!("{node}: {why}")),
+            None if self.has_journal == Some(false) => {
+                NodeStatus::LacksJournal(format!("{node}: the node does not have the journal"))
+            }
+            None if self.is_from_hadoop => NodeStatus::Writable,
+            None => NodeStatus::Untested,
+        }
+    }
 }
 
 impl From<JournalReport> for NodeReport {
@@ -33,8 +51,8 @@ impl From<JournalReport> for NodeReport {
         } else {
             node.full_disk()
         };
-        let lacks_journal = node.state == Some(Ok(SyncState::NotFormatted));
-        Self { obstacle, lacks_journal, is_from_hadoop: false }
+        let has_journal = node.state.and_then(Result::ok).map(|it| it != SyncState::NotFormatted);
+        Self { obstacle, has_journal, is_from_hadoop: false }
     }
 }
 

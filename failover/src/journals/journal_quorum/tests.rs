@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, join_all};
+use hadoop_ipc::call::class_name;
 use hadoop_ipc::server::{
     Authorize, Call, CallError, Protocol, ProtocolDescriptor, RpcException, Server, ServerOptions,
     decode_request,
@@ -81,6 +82,8 @@ enum Condition {
     Silent,
     /// Another writer obtains an epoch just before the first request for a promise.
     Contested,
+    /// The node refuses every call of this caller.
+    Denying,
 }
 
 struct FakeNode {
@@ -108,6 +111,7 @@ impl FakeNode {
         let mut report = JournalReport::default();
         let node = &mut report.node;
         node.reserve_bytes = Some(1 << 20);
+        node.state = Some(Ok(SyncState::InSync));
         match self.condition {
             Condition::FullDisk => node.free_bytes = Some(0),
             Condition::OutOfService => node.state = Some(Ok(SyncState::OutOfService)),
@@ -145,6 +149,7 @@ impl Protocol for FakeNode {
         Box::pin(async move {
             let response = match (self.condition, call.method.as_str()) {
                 (Condition::Silent, _) | (Condition::HungDisk, TEST_DISK_METHOD) => pending().await,
+                (Condition::Denying, _) => return throw(class_name::ACCESS_CONTROL),
                 (Condition::BlockedDisk, TEST_DISK_METHOD) => return throw("java.io.IOException"),
                 (Condition::BusyDisk, TEST_DISK_METHOD) if is_first => {
                     return throw("java.io.IOException");
@@ -220,6 +225,31 @@ async fn a_stop_and_a_takeover_count_only_nodes_that_a_new_writer_can_use() {
         }
     };
     join_all(CONDITIONS.map(check)).await;
+}
+
+#[tokio::test]
+async fn nodes_without_the_journal_block_a_takeover_only_if_another_node_has_the_journal() {
+    use Condition::{Denying, Hadoop, HadoopNotFormatted, Healthy, HungDisk, NotFormatted};
+    let check = async |(conditions, is_allowed): (&[Condition], bool)| {
+        let nodes: Vec<_> = conditions.iter().map(|one| FakeNode::new(*one, 0)).collect();
+        let write_timeout = Some(timeout_if(is_allowed));
+        let hadoop_nodes = HadoopNodes::default();
+        let quorum = client(&serve(&nodes).await);
+        let result = quorum.check_available(CALL_TIMEOUT, write_timeout, &hadoop_nodes).await;
+        assert_eq!(result.is_ok(), is_allowed, "{conditions:?}: {result:?}");
+    };
+    let cases: [(&[_], _); 8] = [
+        (&[NotFormatted, NotFormatted, Healthy], false),
+        (&[Hadoop, HadoopNotFormatted, HadoopNotFormatted], false),
+        (&[NotFormatted, HungDisk, Healthy], false),
+        (&[NotFormatted, Healthy, Hadoop, HadoopNotFormatted], false),
+        (&[NotFormatted, Healthy, Hadoop], true),
+        (&[NotFormatted, NotFormatted, Healthy, Healthy, Healthy], true),
+        // The controller's journal ID may be wrong.
+        (&[NotFormatted, NotFormatted, HadoopNotFormatted], true),
+        (&[NotFormatted, NotFormatted, Denying], true),
+    ];
+    join_all(cases.map(check)).await;
 }
 
 #[tokio::test]

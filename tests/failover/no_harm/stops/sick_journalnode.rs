@@ -47,6 +47,36 @@ fn a_takeover_does_not_count_a_blank_journalnode() {
     });
 }
 
+/// Two JournalNodes start before their disks are mounted.
+#[test]
+fn the_standby_is_not_promoted_beside_two_journalnodes_without_the_journal() {
+    on_cluster("two_blank_nodes", |cluster| {
+        let (active, standby) = cluster.recover()?;
+        let swap_journal = |cluster: &mut Cluster, host: &str, from: &str, to: &str| {
+            cluster.0.kill(host, JournalNode)?;
+            let files = cluster.0.lab.host(host)?.var_hadoop();
+            fs::rename(files.join(from), files.join(to))?;
+            cluster.0.start(host, JournalNode)?;
+            cluster.0.await_listening(host)
+        };
+        cluster.0.signal(active, NameNode, Signal::STOP)?;
+        for host in NAMENODE_HOSTS {
+            swap_journal(cluster, host, "journal", "unmounted")?;
+        }
+        cluster.0.kill(active, NameNode)?;
+        cluster.await_refusal(standby, "the node does not have the journal")?;
+        cluster.ensure_survival(standby)?;
+        for (tool, text) in [("status", "HDFS cannot write"), ("doctor", "1 of 3")] {
+            let output = cluster.0.tool_output(standby, "zkfc-rs", &[tool])?;
+            println!("{output}");
+            ensure!(output.contains(text), "{output}");
+        }
+        swap_journal(cluster, active, "unmounted", "journal")?;
+        cluster.0.await_state(&id(standby), "active")?;
+        cluster.write(standby)
+    });
+}
+
 #[test]
 fn a_takeover_does_not_count_a_journalnode_with_a_hung_disk() {
     on_cluster("hung_disk", |cluster| {
@@ -93,12 +123,17 @@ impl Cluster {
         self.0.end(active, Controller)?;
         self.await_exit(active, JournalNode)?;
         self.0.kill(active, NameNode)?;
+        self.await_refusal(standby, reason)?;
+        self.ensure_survival(standby)?;
+        self.boot(active, standby)
+    }
+
+    /// Waits until the standby's controller has logged `reason`, or its NameNode has aborted.
+    fn await_refusal(&mut self, standby: &str, reason: &str) -> Result<()> {
         wait_until("the decision about the takeover", WAIT_TIMEOUT, || {
             let has_aborted = !self.0.is_running(standby, NameNode)?;
             Ok((has_aborted || self.count_logged(standby, reason)? > 0).then_some(()))
-        })?;
-        self.ensure_survival(standby)?;
-        self.boot(active, standby)
+        })
     }
 
     /// Checks that the standby's controller waits for the JournalNodes, and its NameNode survives.
