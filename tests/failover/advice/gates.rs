@@ -95,7 +95,10 @@ fn only_the_voters_of_a_simple_majority_count() {
         ensure!(verdict["problems"].to_string().contains("simple majority"), "{verdict}");
 
         restart_ensemble(console, "reconfigEnabled=true\nskipACL=yes\n")?;
+        console.run("nn01", "zkfc-rs -formatZK && systemctl start zkfc-rs")?;
+        await_spare_servers(console, 1)?;
         let removed = remove_a_follower(console, root)?;
+        await_spare_servers(console, 0)?;
         let voter = if removed == "node1" { "node2" } else { "node1" };
         let verdict = role(console, voter, "zookeeper")?;
         ensure!(verdict["ok_to_stop"] == false, "{verdict}");
@@ -112,6 +115,12 @@ fn only_the_voters_of_a_simple_majority_count() {
         }
         Ok(())
     });
+}
+
+/// Waits until the metric of nn1's controller has this number of spare ZooKeeper servers.
+fn await_spare_servers(console: &Console, count: u32) -> Result<()> {
+    let line = format!("^zkfc_spare_servers.*\"zookeeper\". {count}$");
+    console.repeat("nn01", &format!("curl -s localhost:8029/metrics | grep '{line}'"))
 }
 
 /// Restarts all servers with more settings, which replace those of an earlier call.

@@ -169,8 +169,8 @@ pub struct Member {
     pub role: Result<Role, MemberFault>,
     /// The server's version, if reported.
     pub version: Option<Version>,
-    /// The server's membership, or the reason why that is unknown. Only the tools query it, and only
-    /// from a server that publishes a configuration.
+    /// The server's membership, or the reason why that is unknown. It is queried only from a server
+    /// that publishes a configuration.
     pub membership: Option<Result<Membership, String>>,
 }
 

@@ -13,10 +13,17 @@ use hadoop_conf::HostPort;
 use itertools::Itertools;
 use parking_lot::Mutex;
 use tokio::sync::OnceCell;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use crate::settings::ZooKeeperSettings;
 use crate::zookeeper::ZooKeeperLock;
+
+/// How long a server keeps its membership while the voters stay the same. An address can be given
+/// to another server without a change of the voters.
+const MEMBERSHIP_TTL: Duration = Duration::from_secs(600);
+
+/// The time after which a failed query is repeated.
+const FAILED_QUERY_TTL: Duration = Duration::from_secs(60);
 
 /// The voters in `/zookeeper/config`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -75,15 +82,21 @@ pub struct Membership {
     pub voters: Option<Voters>,
 }
 
-type Query = OnceCell<Result<Membership, String>>;
+/// The result of a query, and the time at which that result expires.
+type Query = OnceCell<(Result<Membership, String>, Instant)>;
 
-/// The queries of one poll. All nameservices share them, because a server accepts only 60
-/// connections from a host by default.
+/// The recent queries. Opening a session is a write to the ensemble, and a server accepts only 60
+/// connections from a host by default. All nameservices of a command's poll therefore share the
+/// results, and a daemon keeps them between its polls.
 #[derive(Default)]
-pub(crate) struct MembershipQueries(Mutex<BTreeMap<String, Arc<Query>>>);
+pub(crate) struct MembershipQueries {
+    by_server: Mutex<BTreeMap<String, Arc<Query>>>,
+    /// The last voters that were passed to [`Self::expire_if_changed`].
+    voters: Mutex<Option<Voters>>,
+}
 
 impl MembershipQueries {
-    /// Opens a session with one server, unless this poll has already done so.
+    /// Opens a session with one server, unless a recent query has done so.
     pub(crate) async fn query(
         &self,
         settings: &ZooKeeperSettings,
@@ -91,12 +104,40 @@ impl MembershipQueries {
         request_timeout: Duration,
     ) -> Result<Membership, String> {
         let only_server = ZooKeeperSettings { quorum: server.to_string(), ..settings.clone() };
-        let query = Arc::clone(self.0.lock().entry(server.to_string()).or_default());
-        let read = || async {
+        let read = async {
             let read = timeout(request_timeout, read_membership(&only_server)).await;
             read.unwrap_or_else(|_| Err(format!("no response within {request_timeout:?}")))
         };
-        query.get_or_init(read).await.clone()
+        self.recent_or(server, read).await
+    }
+
+    /// Discards all results if the ensemble's voters have changed since the last call, and returns
+    /// whether they have.
+    pub(crate) fn expire_if_changed(&self, voters: &Voters) -> bool {
+        let has_changed =
+            self.voters.lock().replace(voters.clone()).is_some_and(|it| it != *voters);
+        if has_changed {
+            self.by_server.lock().clear();
+        }
+        has_changed
+    }
+
+    async fn recent_or(
+        &self,
+        server: &HostPort,
+        read: impl Future<Output = Result<Membership, String>>,
+    ) -> Result<Membership, String> {
+        let query = {
+            let mut queries = self.by_server.lock();
+            queries.retain(|_, it| it.get().is_none_or(|(_, expiry)| Instant::now() < *expiry));
+            Arc::clone(queries.entry(server.to_string()).or_default())
+        };
+        let read_with_expiry = || async {
+            let result = read.await;
+            let ttl = if result.is_ok() { MEMBERSHIP_TTL } else { FAILED_QUERY_TTL };
+            (result, Instant::now() + ttl)
+        };
+        query.get_or_init(read_with_expiry).await.0.clone()
     }
 }
 
@@ -113,6 +154,29 @@ async fn read_membership(settings: &ZooKeeperSettings) -> Result<Membership, Str
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_server_is_queried_again_only_after_a_change_of_the_voters_or_an_expiry() {
+        let queries = MembershipQueries::default();
+        let server = HostPort { host: "zk".to_owned(), port: 2181 };
+        let query = async |id: Result<u8, String>| {
+            let read = async { id.map(|id| Membership { id, voters: None }) };
+            queries.recent_or(&server, read).await.ok().map(|membership| membership.id)
+        };
+        let voters = |config| Voters::parse(config).unwrap();
+        assert_eq!(query(Ok(1)).await, Some(1));
+        for _ in 0..2 {
+            assert!(!queries.expire_if_changed(&voters("server.1=a\nserver.2=b")));
+            assert_eq!(query(Ok(2)).await, Some(1));
+        }
+        assert!(queries.expire_if_changed(&voters("server.1=a\nserver.3=c")));
+        assert_eq!(query(Err("why".to_owned())).await, None);
+        assert_eq!(query(Ok(2)).await, None);
+        for (ttl, id) in [(FAILED_QUERY_TTL, 2), (MEMBERSHIP_TTL, 3)] {
+            tokio::time::advance(ttl).await;
+            assert_eq!(query(Ok(id)).await, Some(id));
+        }
+    }
 
     #[test]
     fn only_participants_are_voters() {

@@ -26,7 +26,9 @@ use hadoop_process::tools::time::now_ms;
 use tokio::time::sleep;
 
 use super::election::{self, KeptSession, SessionPool};
-use crate::monitor::cluster::{ElectionView, Members, MembershipQueries, NameserviceSnapshot};
+use crate::monitor::cluster::{
+    ElectionView, Members, MembershipQueries, NameserviceSnapshot, Voters,
+};
 use crate::namenode::{CallOptions, NameNodeProcess};
 use crate::settings::{NameserviceSettings, timing};
 
@@ -63,6 +65,8 @@ struct NameserviceClient {
     settings: NameserviceSettings,
     poller: NameservicePoller,
     session: KeptSession,
+    /// The memberships that pages and metrics reuse. A command queries them in every poll.
+    kept_memberships: Option<MembershipQueries>,
     /// Whether the last successful check found no znode, as for Routers or a remote cluster.
     lacks_znode: AtomicBool,
 }
@@ -99,6 +103,7 @@ impl Collector {
                 Reader::Page => sessions.session_for(&settings),
                 _ => KeptSession::default(),
             },
+            kept_memberships: (reader == Reader::Page).then(MembershipQueries::default),
             lacks_znode: AtomicBool::default(),
             settings,
         };
@@ -150,14 +155,11 @@ impl Collector {
     }
 
     async fn poll_only(&self, nameservices: Vec<&NameserviceClient>) -> ClusterSnapshot {
-        // Opening a session is a write to the ensemble, so pages and metrics identify no servers.
-        let memberships = (self.reader != Reader::Page).then(MembershipQueries::default);
+        let memberships = MembershipQueries::default();
         // Pages and metrics show only the ZooKeeper servers of the first nameservice.
         let polls: Vec<_> = (0..)
             .zip(&nameservices)
-            .map(|(index, one)| {
-                one.poll(index == 0 || self.reader != Reader::Page, memberships.as_ref())
-            })
+            .map(|(index, one)| one.poll(index == 0 || self.reader != Reader::Page, &memberships))
             .collect();
         let (polled, ensembles): (Vec<_>, Vec<_>) = join_all(polls).await.into_iter().unzip();
         let cluster = judge_cluster(
@@ -248,9 +250,10 @@ impl NameserviceClient {
     async fn poll(
         &self,
         includes_ensemble: bool,
-        memberships: Option<&MembershipQueries>,
+        memberships: &MembershipQueries,
     ) -> (NameserviceSnapshot, EnsembleInfo) {
-        let servers = async {
+        let memberships = self.kept_memberships.as_ref().unwrap_or(memberships);
+        let poll_servers = || async {
             match includes_ensemble {
                 true => {
                     let responses = &self.poller.sources().responses;
@@ -261,6 +264,15 @@ impl NameserviceClient {
         };
         let read = self.session.read(&self.settings, self.timeout).boxed().shared();
         let lock_holder = read.clone().map(|read| lock_holder(&read.ok()?.view));
+        let voters = read.clone().map(|read| read.ok()?.voters);
+        let servers = async {
+            match (tokio::join!(poll_servers(), voters), &self.kept_memberships) {
+                ((_, Some(voters)), Some(kept)) if kept.expire_if_changed(&voters) => {
+                    Box::pin(poll_servers()).await
+                }
+                ((servers, _), _) => servers,
+            }
+        };
         let (mut info, read, (seen, answers)) =
             tokio::join!(self.poller.poll(lock_holder), read, servers);
         record_poll(self.poller.sources(), format!("ZooKeeper for {}", self.settings.name), &read);
@@ -270,7 +282,8 @@ impl NameserviceClient {
         info.health_timeout_ms = self.health_timeout_ms;
         info.election =
             read.as_ref().map(|read| election::election(&read.view)).map_err(Clone::clone);
-        let reported_voters = read.as_ref().ok().and_then(|read| read.voters);
+        let reported_voters =
+            read.as_ref().ok().and_then(|it| it.voters.as_ref()).map(Voters::count);
         let election = read.map_err(|error| error.to_string()).map(|read| {
             let responsive = info.namenodes.iter().filter(|node| node.role.is_ok());
             let are_active: Vec<_> = responsive.map(NameNodeInfo::is_active).collect();

@@ -31,8 +31,8 @@ pub(super) struct ElectionAnswer {
     pub(super) view: ElectionView,
     /// The recorded failovers, newest first.
     pub(super) failovers: Vec<FailoverRecord>,
-    /// The number of voters in the ensemble.
-    pub(super) voters: Option<usize>,
+    /// The voters of the ensemble.
+    pub(super) voters: Option<Voters>,
 }
 
 /// A ZooKeeper session that stays open while the overview has readers, because opening a session is
@@ -115,7 +115,7 @@ impl KeptSession {
             };
             PollError::new(kind, error.to_string())
         })?;
-        let voters = members.as_deref().and_then(Voters::parse).map(|voters| voters.count());
+        let voters = members.as_deref().and_then(Voters::parse);
         Ok(ElectionAnswer { view, failovers, voters })
     }
 
@@ -153,13 +153,12 @@ fn znodes_of(session: &ZooKeeperSession, settings: &NameserviceSettings) -> Znod
     }
 }
 
-/// Returns the state that the ZooKeeper servers report, and the text of each response. With
-/// `memberships`, each server is also identified, which costs a session.
+/// Returns the state that the ZooKeeper servers report, and the text of each response.
 pub(super) async fn servers(
     settings: &NameserviceSettings,
     request_timeout: Duration,
     responses: &FirstResponses,
-    memberships: Option<&MembershipQueries>,
+    memberships: &MembershipQueries,
 ) -> (Vec<Member>, Vec<String>) {
     let Ok(zookeeper) = settings.first_zookeeper() else { return Default::default() };
     let addresses = servers_of(&zookeeper.quorum);
@@ -174,8 +173,8 @@ pub(super) async fn servers(
                 let query = query_member(&ensemble, address, request_timeout);
                 let (mut member, answer) =
                     responses.record(&address.host, "ZooKeeper", query, describe).await;
-                if let Some(queries) = memberships.filter(|_| member.publishes_config()) {
-                    let query = Box::pin(queries.query(zookeeper, address, request_timeout));
+                if member.publishes_config() {
+                    let query = Box::pin(memberships.query(zookeeper, address, request_timeout));
                     member.membership = Some(query.await);
                 }
                 (member, answer)
