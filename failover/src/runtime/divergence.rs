@@ -115,6 +115,13 @@ impl DivergenceWatch {
         }
     }
 
+    /// Whether the local NameNode may have missed a rollback. A suspicion prevents no takeover,
+    /// because it also arises for a standby that has not read the edit of `finalize` yet.
+    pub(super) fn is_rollback_suspected(&self) -> bool {
+        let rollback = self.check.as_ref().and_then(|check| check.rollback.as_ref());
+        rollback.is_some_and(RollbackWatch::is_suspected)
+    }
+
     /// Returns the check that belongs to a survey.
     pub(super) fn before(&self, purpose: SurveyPurpose) -> impl Future<Output = ()> + use<> {
         let check = self.check.clone().filter(|_| purpose == SurveyPurpose::Takeover);

@@ -333,11 +333,13 @@ impl EventLoop {
         };
         self.stall.amend(&mut report, &self.engine.status());
         self.history.observe_health(&report, self.active_session());
+        self.executor.divergence.note_report(report.state);
+        let is_rollback_suspected = self.executor.divergence.is_rollback_suspected();
         self.latest.change(|snapshot| {
             (snapshot.health_reason, snapshot.health_reported_at) = (report.why, Instant::now());
             snapshot.stall_outlook = self.stall.outlook();
+            snapshot.is_rollback_suspected = is_rollback_suspected;
         });
-        self.executor.divergence.note_report(report.state);
         if let Some(state) = report.state {
             self.handle(Event::Reported(state));
         }

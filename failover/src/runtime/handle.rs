@@ -74,6 +74,11 @@ impl ControllerHandle {
         self.latest.read().stall_outlook.clone()
     }
 
+    /// Whether the local NameNode still reports a rolling upgrade that the active NameNode has ended.
+    pub(crate) fn is_rollback_suspected(&self) -> bool {
+        self.latest.read().is_rollback_suspected
+    }
+
     /// Returns the pause of automatic failover, as this controller last read it.
     pub(crate) fn known_pause(&self) -> Option<Pause> {
         self.latest.read().paused.clone()

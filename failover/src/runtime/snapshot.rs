@@ -29,6 +29,8 @@ pub(super) struct Snapshot {
     pub(super) health_reported_at: Instant,
     /// What the controller will do about a pending sync of its NameNode.
     pub(super) stall_outlook: Option<String>,
+    /// Whether the local NameNode may have missed a rollback, as of the last health report.
+    pub(super) is_rollback_suspected: bool,
     pub(super) stuck_reason: String,
     /// The time when this controller last wrote the breadcrumb.
     pub(super) breadcrumb_written: Option<Instant>,
@@ -63,6 +65,7 @@ impl SharedSnapshot {
             health_reason: String::new(),
             health_reported_at: Instant::now(),
             stall_outlook: None,
+            is_rollback_suspected: false,
             stuck_reason: String::new(),
             breadcrumb_written: None,
             counters: Counters::default(),

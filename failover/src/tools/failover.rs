@@ -135,6 +135,11 @@ fn check_target(
              `zkfc-rs status`"
                 .to_owned(),
         ),
+        _ if standby.may_have_diverged() => refuse(
+            "the NameNode may have missed a rollback, so data could be lost. Try again when \
+             `zkfc-rs status` shows it as ready"
+                .to_owned(),
+        ),
         (Ok(NameNodeState::Initializing), ..) => refuse(
             "the NameNode is still starting. Try again when `zkfc-rs status` shows it as ready"
                 .to_owned(),
@@ -333,6 +338,10 @@ mod tests {
         assert!(unusable.contains("out of service"), "{unusable}");
         let diverged = refusal(|info, _| info.namenodes[1].has_diverged = true);
         assert!(diverged.contains("has diverged"), "{diverged}");
+        let suspected = refusal(|info, _| {
+            info.namenodes[1].controller.host_faults.is_rollback_suspected = true;
+        });
+        assert!(suspected.contains("may have missed a rollback"), "{suspected}");
         let alone = refusal(|info, down| info.namenodes[0] = down.namenodes[0].clone());
         assert!(alone.contains("no other NameNode is known"), "{alone}");
     }

@@ -209,14 +209,6 @@ fn health_error(node: &NameNodeInfo) -> Option<&str> {
     }
 }
 
-fn not_ready_reason(node: &NameNodeInfo) -> Option<&str> {
-    match &node.readiness {
-        Ok(Readiness::NotReady(why)) => Some(why),
-        Ok(Readiness::Ready) => node.obstacle.as_deref(),
-        Err(_) => None,
-    }
-}
-
 /// Returns the error messages of the servers, which are printed below the table.
 fn errors(snapshot: &NameserviceSnapshot) -> Vec<String> {
     let NameserviceSnapshot { info, members, .. } = snapshot;
@@ -235,7 +227,8 @@ fn errors(snapshot: &NameserviceSnapshot) -> Vec<String> {
     for node in info.namenodes.iter().filter(|node| !info.is_on_silent_host(&node.address)) {
         let id = &node.id;
         let failure = fault(&node.role).map(|error| &*error.message).or(health_error(node));
-        let not_ready = not_ready_reason(node).map(|why| format!("{id} is not ready: {why}"));
+        let verb = if node.is_ready().is_some() { "is not" } else { "may not be" };
+        let not_ready = node.not_ready_reason().map(|why| format!("{id} {verb} ready: {why}"));
         errors.extend(failure.map(|why| format!("{id}: {why}")).or(not_ready));
         let controller = fault(&node.controller.listens).filter(|_| info.needs_controller(node));
         errors.extend(controller.map(|why| format!("controller of {id}: {why}")));
@@ -288,8 +281,11 @@ fn namenode_row(info: &NameserviceInfo, node: &NameNodeInfo, holds_lock: bool) -
     };
     let readiness = match &node.readiness {
         _ if node.has_diverged => Cell::state("DIVERGED", Tone::Bad),
-        Ok(Readiness::Ready) if node.obstacle.is_some() => Cell::state("NO", Tone::Bad),
-        Ok(Readiness::Ready) => "yes".into(),
+        Ok(Readiness::Ready) => match node.is_ready() {
+            Some(true) => "yes".into(),
+            Some(false) => Cell::state("NO", Tone::Bad),
+            None => Cell::state("unknown", Tone::Warning),
+        },
         Ok(_) if node.known_safe_mode().is_some() => Cell::state("safe mode", Tone::Warning),
         Ok(_) => Cell::state("no", Tone::Warning),
         Err(_) => "-".into(),
@@ -418,8 +414,8 @@ fn namenode(info: &NameserviceInfo, node: &NameNodeInfo) -> Value {
         "state": node.role.as_ref().ok(),
         "state_error": node.role.as_ref().err().map(|error| &error.message),
         "refuses_connections": is_refused(&node.role),
-        "ready": node.readiness.is_ok().then(|| not_ready_reason(node).is_none()),
-        "not_ready_reason": not_ready_reason(node),
+        "ready": node.is_ready(),
+        "not_ready_reason": node.not_ready_reason(),
         "safe_mode": node.known_safe_mode().map(|_| true),
         "stalled_ms": node.stall().map(|stall| stall.duration_ms),
         "startup": info.describe_start(node),
@@ -502,6 +498,21 @@ mod tests {
         let text = rendered(&snapshot, Some(Level::Ok), "nn1 is active.");
         assert!(text.contains("active   not checked") && !text.contains("Superuser"), "{text}");
         assert_eq!(namenode(&snapshot.info, &snapshot.info.namenodes[0])["healthy"], Value::Null);
+    }
+
+    #[test]
+    fn a_standby_that_may_have_missed_a_rollback_is_not_shown_as_ready() {
+        let mut snapshot = healthy();
+        snapshot.info.namenodes[1].controller.host_faults.is_rollback_suspected = true;
+        for (has_diverged, cell, line, ready) in [
+            (false, "healthy  unknown", "nn2 may not be ready: it still reports", Value::Null),
+            (true, "healthy  DIVERGED", "nn2 is not ready: it has transactions", false.into()),
+        ] {
+            snapshot.info.namenodes[1].has_diverged = has_diverged;
+            let text = rendered(&snapshot, None, "nn1 is active.");
+            assert!(text.contains(cell) && text.contains(line), "{text}");
+            assert_eq!(namenode(&snapshot.info, &snapshot.info.namenodes[1])["ready"], ready);
+        }
     }
 
     #[test]

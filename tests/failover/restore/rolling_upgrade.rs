@@ -161,6 +161,10 @@ fn finalize_beside_a_lagging_standby(site: &mut Accident, mut settings: Site) ->
     site.hosts.await_state("nn1", "standby")?;
     site.hosts.client().dfsadmin(&["-rollingUpgrade", "finalize"])?;
     site.hosts.await_logged("nn01", "still reports a rolling upgrade")?;
+    site.await_output("client", "zkfc-rs status", "nn1 may not be ready")?;
+    let (_, status) = site.try_run("client", "zkfc-rs status")?;
+    ensure!(status.contains("healthy  unknown") && !status.contains("no problem"), "{status}");
+    site.expect("client", "zkfc-rs failover nn1", 1, "may have missed a rollback")?;
     // The controller repeats its check several times during this period.
     sleep(Duration::from_secs(10));
     site.hosts.kill("nn02", UserProcess::NameNode)?;

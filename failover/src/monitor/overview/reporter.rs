@@ -166,6 +166,7 @@ impl Reporter {
         let stall_outlook = service_check.as_ref().and_then(|_| self.controller.stall_outlook());
         faults.unfenced_namenodes = unfenced;
         faults.has_diverged = self.controller.has_diverged();
+        faults.is_rollback_suspected = self.controller.is_rollback_suspected();
         faults.failed_parts = self.enforcer.failed_parts.list();
         faults.failed_parts.extend(self.failed_parts.list());
         faults.failed_parts.extend(PartFailure::of_certificates().await);

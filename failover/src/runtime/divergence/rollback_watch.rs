@@ -60,9 +60,13 @@ impl RollbackWatch {
         *self.active_at.lock() = None;
     }
 
-    /// Whether a missed rollback is suspected, and awaits its confirmation.
+    /// Whether the latest reports show that the local NameNode may have missed a rollback. That
+    /// includes confirmed evidence, which can precede a finding and outlast it by one poll.
     pub(super) fn is_suspected(&self) -> bool {
-        matches!(*self.evidence.lock(), RollbackEvidence::Suspected { .. })
+        matches!(
+            *self.evidence.lock(),
+            RollbackEvidence::Suspected { .. } | RollbackEvidence::Confirmed { .. }
+        )
     }
 
     /// Discards the evidence, because the history of an active NameNode is the valid one.

@@ -1,7 +1,7 @@
 //! Decides for each role of a host whether the cluster survives its loss. A server counts only if
 //! its own response shows that it works. This module does no I/O.
 
-use hadoop_health::model::{Health, NameNodeInfo, NameserviceInfo, Readiness, Writes};
+use hadoop_health::model::{Health, NameNodeInfo, NameserviceInfo, Writes};
 use hadoop_health::stop::{DataNodeVerdict, RoleVerdict};
 use hadoop_peers::ha_service::NameNodeState;
 use hadoop_peers::state::{PollErrorKind, Polled};
@@ -115,9 +115,7 @@ fn is_ready(ns: &NameserviceInfo, node: &NameNodeInfo) -> bool {
     };
     node.is(NameNodeState::Standby)
         && is_healthy
-        && node.readiness == Ok(Readiness::Ready)
-        && node.obstacle.is_none()
-        && !node.has_diverged
+        && node.is_ready() == Some(true)
         && (node.controller.listens.is_ok() || ns.has_manual_failover())
 }
 
@@ -176,7 +174,7 @@ fn threat_to_active(ns: &NameserviceInfo, active: &NameNodeInfo) -> Option<Strin
 
 #[cfg(test)]
 mod tests {
-    use hadoop_health::model::ClusterInfo;
+    use hadoop_health::model::{ClusterInfo, Readiness};
     use hadoop_health::overview::Overview;
     use hadoop_peers::state::PollError;
 
@@ -198,7 +196,7 @@ mod tests {
         let verdict = judge("nn1", |_| ());
         assert_eq!(verdict.failover.as_deref(), Some("zkfc-rs failover nsd1907/nn2"));
         assert!(!verdict.ok_to_stop);
-        let faults: [fn(&mut NameserviceInfo); 7] = [
+        let faults: [fn(&mut NameserviceInfo); 8] = [
             |ns| ns.namenodes[0].controller.listens = Err(failure(PollErrorKind::Silent)),
             |ns| ns.namenodes[1].role = Err(failure(PollErrorKind::Silent)),
             |ns| ns.namenodes[1].role = Ok(NameNodeState::Active),
@@ -206,6 +204,7 @@ mod tests {
             |ns| ns.namenodes[1].controller.listens = Err(failure(PollErrorKind::Refused)),
             |ns| ns.namenodes[1].controller.host_faults.lacks_journalnodes = true,
             |ns| ns.namenodes[1].has_diverged = true,
+            |ns| ns.namenodes[1].controller.host_faults.is_rollback_suspected = true,
         ];
         for verdict in faults.map(|fault| judge("nn1", fault)) {
             assert!(!verdict.ok_to_stop && verdict.failover.is_none(), "{verdict:?}");

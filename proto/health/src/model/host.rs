@@ -39,6 +39,9 @@ pub struct HostFaults {
     /// Whether the controller has found that its NameNode has transactions that the journal lacks.
     /// The controller does not promote that NameNode.
     pub has_diverged: bool,
+    /// Whether the NameNode still reports a rolling upgrade that the active NameNode has ended. It
+    /// has either missed a rollback, or has not read the edit that finalized the upgrade yet.
+    pub is_rollback_suspected: bool,
     /// The parts of the controller that do not work.
     pub failed_parts: Vec<PartFailure>,
 }

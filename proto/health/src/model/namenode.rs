@@ -163,6 +163,34 @@ impl NameNodeInfo {
         (self.role, self.condition) = (Err(error), Some(condition));
     }
 
+    /// Whether a standby's controller suspects a missed rollback, and has not confirmed it.
+    pub fn may_have_diverged(&self) -> bool {
+        self.is(NameNodeState::Standby)
+            && self.controller.host_faults.is_rollback_suspected
+            && !self.has_diverged
+    }
+
+    /// Whether a standby is ready, according to itself and to the other evidence about it; `None` if
+    /// that is unknown.
+    pub fn is_ready(&self) -> Option<bool> {
+        let is_ready = *self.readiness.as_ref().ok()? == Readiness::Ready
+            && self.obstacle.is_none()
+            && !self.has_diverged;
+        (!is_ready || !self.may_have_diverged()).then_some(is_ready)
+    }
+
+    /// Returns the reason why a standby is not ready, or why its readiness is in doubt.
+    pub fn not_ready_reason(&self) -> Option<&str> {
+        match (self.readiness.as_ref().ok()?, &self.obstacle) {
+            (Readiness::NotReady(why), _) | (_, Some(why)) => Some(why),
+            _ if self.has_diverged => Some("it has transactions that the journal lacks"),
+            _ => self.may_have_diverged().then_some(
+                "it still reports a rolling upgrade that has ended, so it may have missed a \
+                 rollback. After `finalize`, that is normal until it has read the next segment",
+            ),
+        }
+    }
+
     /// Returns the NameNode's safe mode, if it is known to be in safe mode.
     pub fn known_safe_mode(&self) -> Option<&SafeMode> {
         self.safe_mode.as_ref().ok()?.as_ref()

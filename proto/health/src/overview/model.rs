@@ -119,9 +119,9 @@ pub struct NameNode {
     pub healthy: Option<bool>,
     /// The reason why the NameNode is not healthy.
     pub health_error: Option<Text>,
-    /// Whether a standby reports that it could become active.
+    /// Whether a standby could become active; `None` if that is unknown.
     pub ready: Option<bool>,
-    /// The reason why a standby could not become active.
+    /// The reason why a standby could not become active, or why that is in doubt.
     pub not_ready_reason: Option<Text>,
     /// The last transaction that the NameNode has written or applied.
     pub last_txid: Option<u64>,

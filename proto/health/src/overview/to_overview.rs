@@ -3,8 +3,7 @@
 use hadoop_peers::state::{JournalInfo, JournalNode, Text, error_text, is_restricted};
 
 use crate::model::{
-    ClusterInfo, EnsembleInfo, Health, NameNodeInfo, NameserviceInfo, Readiness,
-    ZooKeeperServerInfo,
+    ClusterInfo, EnsembleInfo, Health, NameNodeInfo, NameserviceInfo, ZooKeeperServerInfo,
 };
 use crate::overview::{Journal, NameNode, Nameservice, Overview, ZooKeeper, ZooKeeperServer};
 
@@ -71,11 +70,6 @@ fn namenode(ns: &NameserviceInfo, node: &NameNodeInfo) -> NameNode {
             ((error.is_fault() && node.role.is_ok()).then_some(false), error_text(&node.health))
         }
     };
-    let (ready, not_ready_reason) = match &node.readiness {
-        Ok(Readiness::Ready) => (Some(node.obstacle.is_none()), node.obstacle.clone()),
-        Ok(Readiness::NotReady(why)) => (Some(false), non_empty(why)),
-        Err(_) => (None, None),
-    };
     NameNode {
         id: node.id.clone(),
         address: node.address.clone(),
@@ -85,8 +79,8 @@ fn namenode(ns: &NameserviceInfo, node: &NameNodeInfo) -> NameNode {
         since_ms: progress.since_ms,
         healthy,
         health_error,
-        ready,
-        not_ready_reason,
+        ready: node.is_ready(),
+        not_ready_reason: node.not_ready_reason().filter(|why| !why.is_empty()).map(Into::into),
         last_txid: progress.last_txid,
         lag_txns: progress.lag_txns,
         checkpoint_ms: progress.checkpoint_ms,

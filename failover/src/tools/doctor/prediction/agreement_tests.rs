@@ -25,7 +25,7 @@ fn failed<T>(random: &mut StdRng) -> Polled<T> {
 fn change_namenode(info: &mut NameserviceInfo, random: &mut StdRng) {
     let index = random.random_range(0..info.namenodes.len());
     let node = &mut info.namenodes[index];
-    match random.random_range(0..14) {
+    match random.random_range(0..15) {
         0 => node.role = failed(random),
         1 => {
             node.role =
@@ -41,6 +41,7 @@ fn change_namenode(info: &mut NameserviceInfo, random: &mut StdRng) {
         10 => node.controller.self_fencing = Some(SelfFencing::On),
         11 => node.fencing.clear(),
         12 => node.fencing.iter_mut().for_each(|test| test.ok = Some(false)),
+        13 => node.controller.host_faults.is_rollback_suspected = true,
         _ => {
             let access = info.journal.nodes.iter().map(|one| JournalAccess {
                 address: one.address.clone(),

@@ -239,6 +239,11 @@ fn inconclusive_check(node: &NameNodeInfo, active: &NameNodeInfo) -> Option<Obst
 /// such a standby, the standby skips the edits that have reused its transaction IDs.
 fn divergence(situation: &Situation<'_>, standby: &NameNodeInfo) -> Option<Obstacle> {
     let id = brief(&standby.id);
+    if standby.may_have_diverged() {
+        return Some(Obstacle::missing(format!(
+            "{id} still reports a rolling upgrade that has ended, and may have missed a rollback"
+        )));
+    }
     let why = format!("{id} has transactions that the active NameNode and the journal lack");
     edit_log::is_diverged(situation, standby).then(|| Obstacle::known(why))
 }

@@ -245,6 +245,26 @@ fn a_standbys_host_must_reach_a_majority_of_the_journalnodes() {
 }
 
 #[test]
+fn a_takeover_is_unknown_while_a_missed_rollback_is_suspected() {
+    let suspect = |ns: &mut NameserviceInfo| {
+        ns.namenodes[1].controller.host_faults.is_rollback_suspected = true;
+    };
+    let ns = judged(suspect);
+    let verdict = &ns.verdict;
+    assert_eq!((verdict.margins.namenodes.spare, verdict.level), (None, None), "{verdict}");
+    assert!(verdict.sentence.contains("may have missed a rollback"), "{verdict}");
+    assert_eq!(ns.namenodes[1].is_ready(), None);
+
+    // A suspicion does not hide a confirmed fault.
+    let ns = judged(|ns| {
+        suspect(ns);
+        access(ns, 1, [NoDownload; 3]);
+    });
+    assert_eq!(ns.verdict.margins.namenodes.spare, Some(0));
+    assert_eq!(ns.namenodes[1].is_ready(), Some(false));
+}
+
+#[test]
 fn another_namespace_is_overwritten_only_if_it_has_less_history_than_the_active_one() {
     let verdict = |image_txid, is_active_stopped| {
         let ns = judged(|ns| {
