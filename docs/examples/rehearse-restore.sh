@@ -24,7 +24,9 @@ if [ "${1:-}" = --isolated ]; then
   hdfs namenode "${@:3}" >"$work/namenode.log" 2>&1 &
   namenode=$!
   trap '{ kill -KILL $namenode || true; wait; } 2>/dev/null' EXIT
-  until hdfs dfs -count / '/restore-in-progress-*' >"$work/count" 2>"$work/client.log"; do
+  # Counting a large namespace can take longer than the default timeout of Hadoop 3.4.
+  until hdfs dfs -D ipc.client.ping=true -D ipc.client.rpc-timeout.ms=0 -count / '/restore-in-progress-*' \
+    >"$work/count" 2>"$work/client.log"; do
     if ! kill -0 $namenode 2>/dev/null; then exit 1; fi
     sleep 2
   done

@@ -99,6 +99,7 @@ mod advice {
     mod patch_night;
     mod proof;
     mod repairs;
+    mod slow_commands;
     mod transitions;
     mod write_verdicts;
 }

@@ -10,6 +10,7 @@ mod imports;
 mod metrics;
 mod monitoring;
 mod simulated;
+mod slow_commands;
 
 use std::fs;
 use std::path::{Path, PathBuf};

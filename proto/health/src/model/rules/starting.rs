@@ -6,6 +6,7 @@ use super::commands::{Daemon, Verb};
 use super::names::{advice, brief, host, step};
 use super::{Situation, safe_mode};
 use crate::model::namenode::NameNodeInfo;
+use crate::model::slow_commands::NO_CALL_TIMEOUT;
 use crate::model::starts::FailedStarts;
 use crate::model::verdict::Step;
 
@@ -84,7 +85,7 @@ fn cure(situation: &Situation<'_>, node: &NameNodeInfo, failed: FailedStarts) ->
         return vec![advice(text)];
     }
     let (id, active_id) = (brief(&node.id), brief(&active.id));
-    let dfsadmin = |arguments| safe_mode::dfsadmin_at(active, arguments);
+    let dfsadmin = |arguments: &str| safe_mode::dfsadmin_at(active, arguments);
     let save = format!(
         "Only if an edit cannot be replayed, save the namespace of {active_id} as the HDFS \
          superuser. Writes fail until the next step:"
@@ -92,12 +93,9 @@ fn cure(situation: &Situation<'_>, node: &NameNodeInfo, failed: FailedStarts) ->
     let leave = format!(
         "After the previous step, let {active_id} leave safe mode, even if saving has failed:"
     );
+    let save_command = dfsadmin(&format!("{NO_CALL_TIMEOUT} -saveNamespace"));
     vec![
-        step(
-            save,
-            format!("{} && {}", dfsadmin("-safemode enter"), dfsadmin("-saveNamespace")),
-            None,
-        ),
+        step(save, format!("{} && {save_command}", dfsadmin("-safemode enter")), None),
         step(leave, dfsadmin("-safemode leave"), None),
         advice(format!(
             "If the namespace has been saved, follow \"Replace a NameNode's namespace\" in \

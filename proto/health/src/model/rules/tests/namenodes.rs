@@ -36,7 +36,8 @@ fn leaves_safe_mode(verdict: &Verdict) -> usize {
 fn the_cure_for_a_bad_edit_needs_an_active_namenode_outside_safe_mode() {
     let verdict = judged(fail_starts).verdict;
     assert!(verdict.steps[0].text.starts_with("Do not stop or restart nn1."), "{verdict}");
-    assert!(commands(&verdict)[0].ends_with("hdfs://nn01:8020 -saveNamespace"), "{verdict}");
+    let save = format!("hdfs://nn01:8020 {} -saveNamespace", crate::model::NO_CALL_TIMEOUT);
+    assert!(commands(&verdict)[0].ends_with(&save), "{verdict}");
     let obstacles: [fn(&mut NameserviceInfo); 3] = [
         |ns| ns.namenodes[0].role = failed(Refused),
         |ns| ns.namenodes[0].safe_mode = Ok(Some(SafeMode::from_explanation(LACKING))),
