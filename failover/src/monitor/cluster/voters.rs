@@ -22,8 +22,8 @@ use crate::zookeeper::ZooKeeperLock;
 /// to another server without a change of the voters.
 const MEMBERSHIP_TTL: Duration = Duration::from_secs(600);
 
-/// The time after which a failed query is repeated.
-const FAILED_QUERY_TTL: Duration = Duration::from_secs(60);
+/// The time after which a query is repeated if it has failed, or has returned outdated voters.
+const RETRY_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The voters in `/zookeeper/config`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -82,7 +82,7 @@ pub struct Membership {
     pub voters: Option<Voters>,
 }
 
-/// The result of a query, and the time at which that result expires.
+/// The result of a query, and the time at which that result arrived.
 type Query = OnceCell<(Result<Membership, String>, Instant)>;
 
 /// The recent queries. Opening a session is a write to the ensemble, and a server accepts only 60
@@ -91,7 +91,7 @@ type Query = OnceCell<(Result<Membership, String>, Instant)>;
 #[derive(Default)]
 pub(crate) struct MembershipQueries {
     by_server: Mutex<BTreeMap<String, Arc<Query>>>,
-    /// The last voters that were passed to [`Self::expire_if_changed`].
+    /// The last voters that were passed to [`Self::discard_outdated`].
     voters: Mutex<Option<Voters>>,
 }
 
@@ -111,15 +111,20 @@ impl MembershipQueries {
         self.recent_or(server, read).await
     }
 
-    /// Discards all results if the ensemble's voters have changed since the last call, and returns
-    /// whether they have.
-    pub(crate) fn expire_if_changed(&self, voters: &Voters) -> bool {
-        let has_changed =
-            self.voters.lock().replace(voters.clone()).is_some_and(|it| it != *voters);
-        if has_changed {
-            self.by_server.lock().clear();
-        }
-        has_changed
+    /// Discards the results that have other voters than the ensemble has now, and returns whether
+    /// there were any. A server that keeps publishing other voters is queried only rarely.
+    pub(crate) fn discard_outdated(&self, voters: &Voters) -> bool {
+        let are_new = self.voters.lock().replace(voters.clone()).as_ref() != Some(voters);
+        let is_outdated = |query: &Query| {
+            let Some((Ok(Membership { voters: Some(published), .. }), at)) = query.get() else {
+                return false;
+            };
+            published != voters && (are_new || at.elapsed() >= RETRY_INTERVAL)
+        };
+        let mut queries = self.by_server.lock();
+        let count = queries.len();
+        queries.retain(|_, query| !is_outdated(query));
+        queries.len() < count
     }
 
     async fn recent_or(
@@ -127,17 +132,15 @@ impl MembershipQueries {
         server: &HostPort,
         read: impl Future<Output = Result<Membership, String>>,
     ) -> Result<Membership, String> {
+        let is_recent = |(result, at): &(Result<_, _>, Instant)| {
+            at.elapsed() < if result.is_ok() { MEMBERSHIP_TTL } else { RETRY_INTERVAL }
+        };
         let query = {
             let mut queries = self.by_server.lock();
-            queries.retain(|_, it| it.get().is_none_or(|(_, expiry)| Instant::now() < *expiry));
+            queries.retain(|_, query| query.get().is_none_or(is_recent));
             Arc::clone(queries.entry(server.to_string()).or_default())
         };
-        let read_with_expiry = || async {
-            let result = read.await;
-            let ttl = if result.is_ok() { MEMBERSHIP_TTL } else { FAILED_QUERY_TTL };
-            (result, Instant::now() + ttl)
-        };
-        query.get_or_init(read_with_expiry).await.0.clone()
+        query.get_or_init(|| async { (read.await, Instant::now()) }).await.0.clone()
     }
 }
 
@@ -159,23 +162,29 @@ mod tests {
     async fn a_server_is_queried_again_only_after_a_change_of_the_voters_or_an_expiry() {
         let queries = MembershipQueries::default();
         let server = HostPort { host: "zk".to_owned(), port: 2181 };
-        let query = async |id: Result<u8, String>| {
-            let read = async { id.map(|id| Membership { id, voters: None }) };
+        let [old, new] = ["server.1=a", "server.2=b"].map(|it| Voters::parse(it).unwrap());
+        let query = async |id: Result<u8, String>, voters: &Voters| {
+            let read = async { id.map(|id| Membership { id, voters: Some(voters.clone()) }) };
             queries.recent_or(&server, read).await.ok().map(|membership| membership.id)
         };
-        let voters = |config| Voters::parse(config).unwrap();
-        assert_eq!(query(Ok(1)).await, Some(1));
-        for _ in 0..2 {
-            assert!(!queries.expire_if_changed(&voters("server.1=a\nserver.2=b")));
-            assert_eq!(query(Ok(2)).await, Some(1));
+        // The voters change before they have been read for the first time.
+        assert_eq!(query(Ok(1), &old).await, Some(1));
+        assert!(queries.discard_outdated(&new));
+        // The server lags.
+        assert_eq!(query(Ok(2), &old).await, Some(2));
+        assert!(!queries.discard_outdated(&new));
+        tokio::time::advance(RETRY_INTERVAL).await;
+        assert!(queries.discard_outdated(&new));
+
+        assert_eq!(query(Err("why".to_owned()), &new).await, None);
+        assert_eq!(query(Ok(3), &new).await, None);
+        for (time, id) in [(RETRY_INTERVAL, 4), (MEMBERSHIP_TTL, 5)] {
+            tokio::time::advance(time).await;
+            assert!(!queries.discard_outdated(&new));
+            assert_eq!(query(Ok(id), &new).await, Some(id));
+            assert_eq!(query(Ok(0), &new).await, Some(id));
         }
-        assert!(queries.expire_if_changed(&voters("server.1=a\nserver.3=c")));
-        assert_eq!(query(Err("why".to_owned())).await, None);
-        assert_eq!(query(Ok(2)).await, None);
-        for (ttl, id) in [(FAILED_QUERY_TTL, 2), (MEMBERSHIP_TTL, 3)] {
-            tokio::time::advance(ttl).await;
-            assert_eq!(query(Ok(id)).await, Some(id));
-        }
+        assert!(queries.discard_outdated(&old));
     }
 
     #[test]

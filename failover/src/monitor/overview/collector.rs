@@ -267,7 +267,7 @@ impl NameserviceClient {
         let voters = read.clone().map(|read| read.ok()?.voters);
         let servers = async {
             match (tokio::join!(poll_servers(), voters), &self.kept_memberships) {
-                ((_, Some(voters)), Some(kept)) if kept.expire_if_changed(&voters) => {
+                ((_, Some(voters)), Some(kept)) if kept.discard_outdated(&voters) => {
                     Box::pin(poll_servers()).await
                 }
                 ((servers, _), _) => servers,
