@@ -65,7 +65,9 @@ fn run_beside_suspended_namenodes(root: &Path, release: Release) -> Result<()> {
         // The NameNode still executes a call that has timed out.
         let operation = operation.replace("old", "missing");
         let output = console.shell("client", &format!("! hdfs {tool} {operation} 2>&1"))?;
-        ensure!(output.contains("2000 millis timeout"), "{operation}: {output}");
+        // `hdfs dfs` of Hadoop 3 reports a timeout as an interruption.
+        let has_timed_out = ["2000 millis timeout", ": Interrupted"].map(|it| output.contains(it));
+        ensure!(has_timed_out.contains(&true), "{operation}: {output}");
     }
     signal_namenodes(console, Signal::CONT)?;
 
