@@ -349,6 +349,35 @@ fn a_time_without_a_zone_is_refused_on_a_host_in_another_zone() {
 }
 
 #[test]
+fn a_time_without_a_zone_is_refused_if_the_hosts_zone_is_not_understood() {
+    let site = written();
+    site.archive_up_to(5);
+    let now = utc_with_ms(now_ms());
+    let run = |time: &str, zone: &str| {
+        let mut command = site.command(["restore", "--from"], &["--dry-run", "--to-time", time]);
+        command.env("TZ", zone);
+        run_to_the_end(command)
+    };
+    let bare = now.trim_end_matches('Z');
+    for zone in [
+        "CET-1CEST",
+        "posix/Asia/Tokyo",
+        "right/Europe/Berlin",
+        "Asia/Tokio",
+        "GMT+08:00x",
+        "Etc/Unknown",
+        ":/no/zoneinfo/UTC",
+        "/dev/null",
+    ] {
+        assert_ended(&run(bare, zone), 2, &format!("--to-time '{bare} UTC'"));
+        assert_ended(&run(&now, zone), 0, "s ago)");
+    }
+    for zone in ["", "UTC", ":UTC"] {
+        assert_ended(&run(bare, zone), 0, "s ago)");
+    }
+}
+
+#[test]
 fn a_copy_for_a_rehearsal_has_hold_files_but_no_padding() {
     let site = written();
     site.archive_up_to(5);

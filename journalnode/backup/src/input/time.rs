@@ -1,6 +1,10 @@
 //! Parses times in the formats that operators commonly paste.
 
-use anyhow::{Context, Result, bail};
+use std::io::ErrorKind;
+use std::path::Path;
+use std::{env, fs};
+
+use anyhow::{Context, Result, anyhow, bail};
 use hadoop_process::tools::time::{parse_utc, utc};
 use jiff::Timestamp;
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
@@ -9,6 +13,7 @@ use regex::Regex;
 use super::duration::parse_duration;
 
 const DAY_MS: u64 = 86_400_000;
+const LOCALTIME: &str = "/etc/localtime";
 
 const DATE: &str = r"(?:(?<date>\d+-\d+-\d+)(?:T|\s+))?";
 const CLOCK: &str = r"(?<clock>\d+:\d+(?::\d+)?)(?:[.,](?<fraction>\d+))?";
@@ -57,8 +62,18 @@ fn require_zone(
              UTC', '2026-12-24 09:11:05,123 +0800' or '10 minutes ago'"
         )
     })?;
-    let offset = local_offset(&TimeZone::system(), time.at_ms);
-    if let Some(offset) = offset.filter(|_| time.is_zone_assumed) {
+    if !time.is_zone_assumed {
+        return Ok(time);
+    }
+    let zone = local_zone().map_err(|source| {
+        anyhow!(
+            "{option} has no time zone, and this host's zone cannot be determined from {source}. \
+             Add the offset from UTC, as in {option} '{text} +08:00'. For {}, use {option} \
+             '{text} UTC'",
+            utc(time.at_ms)
+        )
+    })?;
+    if let Some(offset) = local_offset(&zone, time.at_ms) {
         let offset = Timestamp::UNIX_EPOCH.to_zoned_datetime(offset.to_time_zone()).strftime("%:z");
         let zoned = format!("{text} {offset}");
         bail!(
@@ -69,6 +84,35 @@ fn require_zone(
         );
     }
     Ok(time)
+}
+
+/// Returns this host's zone, or else the setting that is not understood. `TimeZone::system` would
+/// fall back to UTC, although the C library and Java know more spellings than `jiff` does.
+fn local_zone() -> Result<TimeZone, String> {
+    let Some(value) = env::var_os("TZ") else {
+        return default_zone(Path::new(LOCALTIME)).ok_or_else(|| LOCALTIME.to_owned());
+    };
+    let value = value.to_string_lossy();
+    let path = Path::new(value.strip_prefix(':').unwrap_or(&value));
+    let zone = match path.is_absolute() {
+        true => read_zone(path),
+        false => TimeZone::try_system().ok().filter(|zone| !zone.is_unknown()),
+    };
+    zone.ok_or_else(|| format!("TZ={value}"))
+}
+
+/// A host without the file uses UTC. A broken link shows that another zone may have been intended.
+fn default_zone(path: &Path) -> Option<TimeZone> {
+    match fs::symlink_metadata(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Some(TimeZone::UTC),
+        _ => read_zone(path),
+    }
+}
+
+/// Reads the file's content, as the C library does. `jiff` would trust the name of a link's target,
+/// which is wrong in a container that has the host's file mounted over that target.
+fn read_zone(path: &Path) -> Option<TimeZone> {
+    TimeZone::tzif("local", &fs::read(path).ok()?).ok()
 }
 
 /// Returns the offset that `zone` has when its clocks show `clock_ms`, unless that offset is zero.
@@ -180,6 +224,24 @@ mod tests {
         }
         assert!(parse_bound("--since", "today UTC", now_ms, None).is_ok());
         assert!(parse_time("--to-time", "today UTC", now_ms).is_err());
+    }
+
+    #[test]
+    fn the_default_zone_is_utc_only_if_its_file_says_so_or_is_absent() {
+        let directory = tempfile::tempdir().unwrap();
+        let link = directory.path().join("localtime");
+        let target = directory.path().join("zoneinfo/UTC");
+        let offset = || Some(default_zone(&link)?.to_offset(Timestamp::UNIX_EPOCH).seconds());
+        assert_eq!(offset(), Some(0));
+        std::os::unix::fs::symlink(&target, &link).unwrap();
+        assert_eq!(offset(), None);
+        fs::create_dir(target.parent().unwrap()).unwrap();
+        fs::write(&target, "Asia/Tokyo\n").unwrap();
+        assert_eq!(offset(), None);
+        // This TZif file has no transitions, one offset, and four bytes of abbreviations.
+        let counts = [0, 0, 0, 0, 1, 4, 9 * 3600].map(u32::to_be_bytes).concat();
+        fs::write(&target, [&b"TZif"[..], &[0; 16], &counts, b"\0\0JST\0"].concat()).unwrap();
+        assert_eq!(offset(), Some(9 * 3600));
     }
 
     #[test]
