@@ -1,5 +1,6 @@
 //! The metrics that a NameNode reports only over HTTP.
 
+mod deletions;
 mod load;
 mod rolling_upgrade;
 mod startup;
@@ -15,6 +16,7 @@ use crate::ha_service::NameNodeState;
 use crate::poll_error::of_page;
 use crate::state::{PollError, Polled, Text};
 use crate::web::{Credentials, HttpClient};
+pub use deletions::DeletionQueue;
 pub use load::{HeapUse, MissingBlocks, UserCalls};
 pub use rolling_upgrade::RollingUpgradeStatus;
 pub use startup::{StartState, Startup, StartupPhase};
@@ -34,7 +36,6 @@ const DEAD_NODE_COUNT: &str = "FSNamesystemState::NumDeadDataNodes";
 const ROLLING_UPGRADE: &str = "NameNodeInfo::RollingUpgradeStatus";
 /// The attribute with the uptime of the JVM, in milliseconds.
 pub const UPTIME: &str = "java.lang:type=Runtime::Uptime";
-const QUEUED_DELETIONS: &str = "FSNamesystemState::PendingDeletionBlocks";
 const SAFE_MODE: &str = "NameNodeInfo::Safemode";
 
 /// A client for the web server of one NameNode.
@@ -184,12 +185,6 @@ impl NameNodePages {
             checkpoint_txid: txid("MostRecentCheckpointTxId"),
             checkpoint_ms: time(checkpoint?),
         })
-    }
-
-    /// Returns the number of replicas that the NameNode has yet to tell the DataNodes to delete, if
-    /// its web server responds.
-    pub async fn queued_deletions(&self) -> Option<u64> {
-        self.number(QUEUED_DELETIONS).await
     }
 
     /// Returns the NameNode's safe mode message.

@@ -56,6 +56,41 @@ fn run(name: &str, release: Release) {
     });
 }
 
+#[test]
+fn blocks_that_outlive_the_queue_of_deletions_are_reported_and_restored() {
+    WorkDir::run("failover.restore.skipped_trash.failover", |root| {
+        let mut settings = Site::new();
+        settings.with_release(Release::of_this_run()?).set("dfs.namenode.safemode.extension", 0);
+        // No NameNode sends a deletion, so the scenario does not race with the DataNode.
+        settings.set("dfs.namenode.startup.delay.block.deletion.sec", 3600);
+        let mut site = Accident::prepare(root, settings, Rust, JournalNodeKind::Rust)?;
+        site.hosts.client().call(&["small-files", URI, "/data/big", "20"])?;
+        site.expect("client", ARCHIVE, 0, "archived")?;
+        site.dfs("-rm -r -skipTrash /data/big")?;
+        site.expect("client", ARCHIVE, 0, "archived")?;
+        let search = format!("{RESTORE} --deleted /data/big");
+        site.expect("client", &search, 0, "queue of deletions has")?;
+        for target in ["nn2", "nn1"] {
+            let failover = format!("zkfc-rs failover {target} && echo switched");
+            site.await_output("client", &failover, "switched")?;
+            let advice = site.expect("client", &search, 0, "URGENT: /data/big")?;
+            ensure!(advice.contains("(a failover or a restart"), "{advice}");
+        }
+        site.stop_namenodes()?;
+        site.start_namenode("nn01", &[], "active")?;
+        let advice = site.expect("client", &search, 0, "URGENT: /data/big")?;
+        let dry_run = advice.lines().find(|it| it.contains("--without")).context("no restore")?;
+        site.stop_namenodes()?;
+        site.expect("nn01", &dry_run.replace("--dry-run", "--in-place --yes"), 0, "restored")?;
+        site.start_namenode("nn01", &[], "active")?;
+        site.join_and_finish("nn02", &[])?;
+        let read = site.dfs("-cat /data/big/day=0/*")?;
+        let found: BTreeSet<_> = read.trim().as_bytes().chunks(1000).map(file_number).collect();
+        ensure!(found == (0..20).map(Some).collect(), "{found:?} can be read");
+        Ok(())
+    });
+}
+
 /// Reloads small tables after deletions that a snapshot covers, and returns those deletions. The
 /// fsimage has the old files, and the output of a compaction.
 fn delete_and_reload(site: &Accident) -> Result<String> {

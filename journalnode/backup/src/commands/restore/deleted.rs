@@ -9,6 +9,7 @@ mod mirror;
 pub(super) mod newer_files;
 mod printer;
 mod recover;
+mod remaining_blocks;
 mod report;
 mod search;
 mod staging;

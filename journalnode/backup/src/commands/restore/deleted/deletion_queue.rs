@@ -5,13 +5,13 @@
 
 use std::time::Duration;
 
-use hadoop_peers::namenode::NameNodePages;
-use hadoop_process::plural::counted;
+use hadoop_peers::namenode::{DeletionQueue, NameNodePages};
 use hadoop_process::tools::shell::quote;
 use hadoop_process::tools::time::now_ms;
 use itertools::Itertools;
 use journalnode_log::editlog::operation::Change;
 
+use super::remaining_blocks::{DeletionState, LossTimes, Outlook};
 use super::report;
 use crate::archive::{Cluster, common_ancestor};
 use crate::commands::restore::console::{say, time_and_age};
@@ -20,9 +20,6 @@ use crate::restore::deleted::planner::{Amount, Removal, RemovalKind};
 
 /// The DataNodes keep deleting while the tool waits for the NameNode's web server.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(4);
-
-/// If the queue cannot be read, the blocks of an older loss are assumed to be gone.
-const MAX_UNCHECKED_AGE_MS: u64 = 6 * 3_600_000;
 
 /// Whether some of the data is neither in the trash nor in a snapshot, and has lost its blocks.
 pub(super) fn has_released_blocks(operations: &[Removal], amount: Amount) -> bool {
@@ -35,11 +32,6 @@ pub(super) fn has_released_blocks(operations: &[Removal], amount: Amount) -> boo
         && operations.iter().any(releases)
 }
 
-/// Whether the blocks of a loss may still exist. `queued` is `None` if the queue cannot be read.
-fn may_have_blocks(queued: Option<u64>, age_ms: Option<u64>) -> bool {
-    queued.map_or(age_ms <= Some(MAX_UNCHECKED_AGE_MS), |queued| queued > 0)
-}
-
 /// The running cluster, and the commands that the advice names.
 pub(super) struct Advisor<'a> {
     pub(super) cluster: &'a Cluster,
@@ -50,31 +42,40 @@ pub(super) struct Advisor<'a> {
 }
 
 impl Advisor<'_> {
-    /// Prints the advice, and returns true, if the blocks of these operations may still exist.
-    pub(super) async fn advise(&self, operations: &[Removal]) -> bool {
-        let at_ms = operations.iter().filter_map(|one| one.at_ms).max();
-        let queued = self.count_queued().await;
-        if !may_have_blocks(queued, at_ms.map(|at_ms| now_ms().saturating_sub(at_ms))) {
-            return false;
+    /// Advises on the latest of these losses whose blocks may still exist. Returns the position of
+    /// that loss if the advice is to enter safe mode.
+    pub(super) async fn advise(&self, losses: &[&[Removal]]) -> Option<usize> {
+        let state = self.read_state().await;
+        let mut conditional = None;
+        for (position, operations) in losses.iter().enumerate().rev() {
+            let times = LossTimes::of(operations.iter().map(|one| one.at_ms));
+            match state.outlook(times) {
+                Outlook::MayExist(cause) => {
+                    say(format_args!("URGENT: {}", describe(operations)));
+                    say(format_args!("Its blocks may still exist ({cause})."));
+                    self.print_steps(operations, state.is_in_safe_mode);
+                    return Some(position);
+                }
+                Outlook::MayExistAfterOutage => conditional = conditional.or(Some(operations)),
+                Outlook::Gone => {}
+            }
         }
-        let place = quote(or_root(common_ancestor(operations.iter().map(|one| &*one.path))));
-        let at = at_ms.map_or_else(|| "an unknown time".to_owned(), time_and_age);
-        say(format_args!(
-            "URGENT: {place} lost data at {at} that is neither in the trash nor in a snapshot."
-        ));
-        let queue = queued.map_or_else(
-            || "the NameNode's queue of deletions cannot be read".to_owned(),
-            |queued| {
-                format!("the NameNode's queue of deletions has {}", counted(queued, "replica"))
-            },
+        say(describe(conditional?));
+        say(
+            "If HDFS was stopped or in safe mode for most of the time since, its blocks may still exist.",
         );
-        say(format_args!("Its blocks may still exist ({queue})."));
+        say("In that case, follow \"Stop the deletion of blocks\" in docs/restore.md NOW.");
+        say("");
+        None
+    }
+
+    fn print_steps(&self, operations: &[Removal], is_in_safe_mode: bool) {
         // A failover to a NameNode that is not in safe mode would resume the deletion.
-        say(match self.hdfs.client.is_in_safe_mode().await {
-            Ok(true) => {
+        say(match is_in_safe_mode {
+            true => {
                 "Safe mode has stopped the deletion. Make sure that every NameNode is in safe mode:"
             }
-            _ => "If this loss is your accident, stop the deletion NOW:",
+            false => "If this loss is your accident, stop the deletion NOW:",
         });
         self.print_safe_mode_commands("enter");
         say(
@@ -87,15 +88,20 @@ impl Advisor<'_> {
         );
         self.print_safe_mode_commands("leave");
         say("");
-        true
     }
 
-    async fn count_queued(&self) -> Option<u64> {
+    async fn read_state(&self) -> DeletionState {
+        let (queue, safe_mode) =
+            tokio::join!(self.read_queue(), self.hdfs.client.is_in_safe_mode());
+        DeletionState { queue, is_in_safe_mode: safe_mode.unwrap_or(false), now_ms: now_ms() }
+    }
+
+    async fn read_queue(&self) -> Option<DeletionQueue> {
         let mut namenodes = self.cluster.namenodes.iter();
         let active = namenodes.find(|it| it.configured.address == *self.hdfs.client.address())?;
         let pages =
             NameNodePages::new(active.servers.clone(), PAGE_TIMEOUT, &self.cluster.credentials);
-        pages.queued_deletions().await
+        pages.deletion_queue().await
     }
 
     /// Prints one command for each NameNode, the active NameNode first. With the nameservice's URI,
@@ -109,17 +115,9 @@ impl Advisor<'_> {
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_an_empty_queue_or_an_unknown_queue_after_hours_rules_out_the_blocks() {
-        let (recent, old) = (Some(60_000), Some(MAX_UNCHECKED_AGE_MS + 1));
-        for (queued, expected) in
-            [(Some(1), [true; 3]), (Some(0), [false; 3]), (None, [true, true, false])]
-        {
-            assert_eq!([None, recent, old].map(|age_ms| may_have_blocks(queued, age_ms)), expected);
-        }
-    }
+fn describe(operations: &[Removal]) -> String {
+    let place = quote(or_root(common_ancestor(operations.iter().map(|one| &*one.path))));
+    let at_ms = operations.iter().filter_map(|one| one.at_ms).max();
+    let at = at_ms.map_or_else(|| "an unknown time".to_owned(), time_and_age);
+    format!("{place} lost data at {at} that is neither in the trash nor in a snapshot.")
 }

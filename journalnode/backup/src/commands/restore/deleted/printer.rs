@@ -70,7 +70,7 @@ impl<'a> Printer<'a> {
         report::record_plan(plan, is_checked);
         if is_selected {
             if has_released_blocks(&inventory.operations, inventory.verdict()) {
-                self.advise_safe_mode(&inventory.operations, timeline).await;
+                self.advise_safe_mode(&[&inventory.operations], timeline).await;
             }
             report::print_totals(inventory, is_checked);
         }
@@ -89,14 +89,12 @@ impl<'a> Printer<'a> {
         }
     }
 
-    /// Advises safe mode for the latest loss whose blocks are being deleted.
+    /// Advises safe mode for the latest loss whose blocks may still exist.
     async fn advise_on_latest(&self, losses: &Losses, timeline: u64) {
-        let mut released =
+        let released =
             losses.rows.iter().filter(|it| has_released_blocks(&it.operations, it.amount));
-        if let Some(latest) = released.next_back()
-            && self.advise_safe_mode(&latest.operations, timeline).await
-            && released.next().is_some()
-        {
+        let released = released.map(|loss| &loss.operations[..]).collect_vec();
+        if !released.is_empty() && self.advise_safe_mode(&released, timeline).await > Some(0) {
             say(
                 "That advice also applies to the earlier losses that cannot come back in full. The command",
             );
@@ -104,16 +102,17 @@ impl<'a> Printer<'a> {
         }
     }
 
-    /// Returns whether the advice was printed.
-    async fn advise_safe_mode(&self, operations: &[Removal], timeline: u64) -> bool {
+    /// Returns the position of the loss for which the advice was printed.
+    async fn advise_safe_mode(&self, losses: &[&[Removal]], timeline: u64) -> Option<usize> {
         // A finished restore has released the blocks of the earlier timelines long ago.
         let running = self.connection.filter(|_| timeline == self.newest_timeline);
-        let Some(Connection { cluster, hdfs, .. }) = running else { return false };
+        let Connection { cluster, hdfs, .. } = running?;
         let hdfs_program = &self.recovery.hdfs_program.to_string_lossy();
         let restore = &self.recovery.restore_command(Some(timeline));
         let advisor = Advisor { cluster, hdfs, hdfs_program, restore };
-        self.has_advised.set(advisor.advise(operations).await);
-        self.has_advised.get()
+        let position = advisor.advise(losses).await;
+        self.has_advised.set(position.is_some());
+        position
     }
 
     fn print_losses(&self, losses: &Losses, timeline: u64) {
