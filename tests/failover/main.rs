@@ -68,6 +68,7 @@ mod no_harm {
 /// The accidents of docs/restore.md, with default settings and a running DataNode.
 mod restore {
     mod archiver;
+    mod block_ids;
     mod deletions;
     mod fixture;
     mod in_place;

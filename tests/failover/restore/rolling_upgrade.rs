@@ -19,7 +19,7 @@ fn query(site: &Accident) -> Result<String> {
     site.hosts.client().dfsadmin(&["-rollingUpgrade", "query"])
 }
 
-fn prepare_upgrade(site: &Accident) -> Result<()> {
+pub(super) fn prepare_upgrade(site: &Accident) -> Result<()> {
     site.hosts.client().dfsadmin(&["-rollingUpgrade", "prepare"])?;
     wait_until("the rollback image", WAIT_TIMEOUT, || {
         Ok(query(site)?.contains("Proceed").then_some(()))

@@ -195,7 +195,13 @@ impl UserHosts {
 
     /// Starts a DataNode, and waits until the active NameNode counts it.
     pub fn start_datanode(&mut self, name: &str) -> Result<()> {
-        let command = java(&self.lab.host(name)?.launcher(), &self.conf, DATANODE)?;
+        self.start_datanode_with(name, &[])
+    }
+
+    /// Like [`Self::start_datanode`], with arguments such as `-rollback`.
+    pub fn start_datanode_with(&mut self, name: &str, args: &[&str]) -> Result<()> {
+        let mut command = java(&self.lab.host(name)?.launcher(), &self.conf, DATANODE)?;
+        command.args(args);
         let mut daemon = self.spawn(name, "datanode", command)?;
         let live = format!("Live datanodes ({})", self.datanodes.len() + 1);
         daemon.await_ready("counted", STEP_TIMEOUT, || {
