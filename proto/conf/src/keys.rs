@@ -1,6 +1,7 @@
 //! The configuration keys that more than one file reads.
 #![allow(missing_docs, reason = "docs/reference/configuration.md describes the keys")]
 
+pub const BLOCK_SIZE: &str = "dfs.blocksize";
 pub const DEFAULT_FS: &str = "fs.defaultFS";
 pub const HA_LOG_ROLL_PERIOD: &str = "dfs.ha.log-roll.period";
 pub const HA_NAMENODE_ID: &str = "dfs.ha.namenode.id";

@@ -1,5 +1,6 @@
 //! The metrics that a NameNode reports only over HTTP.
 
+mod block_reports;
 mod deletions;
 mod load;
 mod rolling_upgrade;
@@ -16,6 +17,7 @@ use crate::ha_service::NameNodeState;
 use crate::poll_error::of_page;
 use crate::state::{PollError, Polled, Text};
 use crate::web::{Credentials, HttpClient};
+pub use block_reports::{BlockReportState, DEFAULT_BLOCK_SIZE, LiveDataNodes};
 pub use deletions::DeletionQueue;
 pub use load::{HeapUse, MissingBlocks, UserCalls};
 pub use rolling_upgrade::RollingUpgradeStatus;

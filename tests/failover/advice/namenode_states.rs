@@ -46,7 +46,7 @@ pub(super) fn await_output(
     found.map(|()| last)
 }
 
-fn await_status(console: &Console, texts: &[&str]) -> Result<String> {
+pub(super) fn await_status(console: &Console, texts: &[&str]) -> Result<String> {
     await_output(console, "client", "zkfc-rs status", texts)
 }
 
@@ -61,7 +61,7 @@ pub(super) fn trigger(console: &Console, host: &str, file: &str, content: u64) -
 }
 
 /// Runs the commands of the steps that begin with these words, and returns their output.
-fn follow(console: &Console, beginning: &str) -> Result<String> {
+pub(super) fn follow(console: &Console, beginning: &str) -> Result<String> {
     let status = console.status()?;
     let is_wanted =
         |step: &&Value| step["text"].as_str().is_some_and(|it| it.starts_with(beginning));
@@ -227,13 +227,12 @@ fn hadoop_3_has_an_observer_that_stops_following() {
 #[test]
 #[ignore = "slow: see tests/release-steps.txt"]
 fn no_polled_attribute_needs_the_namespace_lock_or_grows_with_the_datanodes() {
-    const ATTRIBUTES: [&str; 8] = [
+    const ATTRIBUTES: [&str; 7] = [
         "java.lang:type=MemoryPool,name=*d%20Gen*::CollectionUsage",
         "java.lang:type=GarbageCollector,name=*::CollectionTime",
         "Hadoop:service=NameNode,name=RpcActivityForPort8020::CallQueueLength",
         "Hadoop:service=NameNode,name=NameNodeInfo::NumberOfMissingBlocks",
         "Hadoop:service=NameNode,name=NameNodeInfo::TotalBlocks",
-        "Hadoop:service=NameNode,name=FSNamesystemState::NumLiveDataNodes",
         "Hadoop:service=NameNode,name=FSNamesystemState::TopUserOpCounts",
         "Hadoop:service=NameNode,name=NameNodeInfo::LiveNodes",
     ];
@@ -250,12 +249,12 @@ fn no_polled_attribute_needs_the_namespace_lock_or_grows_with_the_datanodes() {
             let (seconds, bytes) = output.trim().split_once(' ').context(attribute.to_owned())?;
             Ok((seconds.parse()?, bytes.parse()?))
         };
-        let (_, all_nodes) = read(ATTRIBUTES[7])?;
+        let (_, all_nodes) = read(ATTRIBUTES[6])?;
         ensure!(all_nodes > 1_000_000, "the DataNodes have not registered");
         ATTRIBUTES.iter().try_for_each(|it| read(it).map(|found| println!("{it}: {found:?}")))?;
         console.shell("nn01", "touch /var/hadoop/dfs/hold-lock")?;
         console.repeat("nn01", "grep -q held /var/hadoop/dfs/hold-lock")?;
-        for attribute in &ATTRIBUTES[..7] {
+        for attribute in &ATTRIBUTES[..6] {
             ensure!((1..10_000).contains(&read(attribute)?.1), "{attribute}");
         }
         console.run("nn01", "rm /var/hadoop/dfs/hold-lock")

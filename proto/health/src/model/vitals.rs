@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hadoop_peers::namenode::{MissingBlocks, Startup, StartupPhase};
+use hadoop_peers::namenode::{LiveDataNodes, MissingBlocks, Startup, StartupPhase};
 use hadoop_process::tools::time::{remaining, span};
 
 use super::pressure::Pressure;
@@ -17,7 +17,7 @@ const OBSERVER_SLACK_MS: u64 = 5000;
 const MIN_OBSERVER_TOLERANCE_MS: u64 = 10_000;
 
 /// The values from a NameNode's web server that do not depend on its RPC servers.
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Vitals {
     /// The progress of a NameNode that does not serve RPC calls yet.
     pub startup: Option<Startup>,
@@ -29,8 +29,8 @@ pub struct Vitals {
     pub has_reported_gc_pressure: bool,
     /// The missing blocks, if the NameNode is active and has had the time to count them.
     pub missing_blocks: Option<MissingBlocks>,
-    /// The number of live DataNodes. It is read only while the NameNode waits for blocks.
-    pub live_datanodes: Option<u64>,
+    /// The live DataNodes. They are read only while the NameNode lacks blocks.
+    pub live_datanodes: Option<LiveDataNodes>,
     /// The settings of the running process or, if it hides them, of the polling host.
     pub settings: Option<NameNodeSettings>,
     /// Set while an observer with in-progress tailing lacks committed transactions.
@@ -61,6 +61,8 @@ pub struct NameNodeSettings {
     pub safe_mode_threshold: f32,
     /// The number of calls that the RPC queue for clients holds.
     pub queue_capacity: u64,
+    /// The default size of a block, in bytes.
+    pub block_size: u64,
 }
 
 impl NameNodeSettings {

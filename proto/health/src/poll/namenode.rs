@@ -233,7 +233,7 @@ impl NameNodePoller {
         info.progress = self.progress(web, process.map(|process| process.identity)).await;
         info.vitals.settings = Some(settings);
         info.vitals.has_reported_gc_pressure = report.is_some_and(|report| report.has_gc_pressure);
-        self.add_load(&mut info, load).await;
+        self.add_load(&mut info, load, settings.block_size).await;
         info.controller = controller.info.clone();
         info.discount_replaced_directory();
         // The controller remembers a divergence that the journal no longer shows.
@@ -272,6 +272,7 @@ impl NameNodePoller {
         &self,
         info: &mut NameNodeInfo,
         load: Option<(Pressure, Option<MissingBlocks>)>,
+        block_size: u64,
     ) {
         let Some((pressure, missing_blocks)) = load.filter(|_| info.vitals.startup.is_none())
         else {
@@ -283,8 +284,10 @@ impl NameNodePoller {
             && now_ms().abs_diff(since_ms) >= BLOCK_REPORT_TIMEOUT_MS
             && info.known_safe_mode().is_none_or(|mode| mode.cause != SafeModeCause::MissingBlocks);
         info.vitals.missing_blocks = missing_blocks.filter(|_| has_counted);
-        if info.known_safe_mode().is_some_and(|mode| mode.lacking_blocks().is_some()) {
-            info.vitals.live_datanodes = self.pages.live_datanode_count().await;
+        let is_waiting = info.known_safe_mode().is_some_and(|mode| mode.lacking_blocks().is_some());
+        let has_missing = info.vitals.missing_blocks.is_some_and(|missing| missing.count > 0);
+        if is_waiting && !info.has_just_started() || has_missing {
+            info.vitals.live_datanodes = self.vitals.live_datanodes(&self.pages, block_size).await;
         }
     }
 

@@ -3,10 +3,12 @@
 use std::time::{Duration, Instant};
 
 use hadoop_conf::keys::{
-    HA_TAIL_EDITS_IN_PROGRESS, IPC_SERVER_HANDLER_QUEUE_SIZE, SAFE_MODE_THRESHOLD,
+    BLOCK_SIZE, HA_TAIL_EDITS_IN_PROGRESS, IPC_SERVER_HANDLER_QUEUE_SIZE, SAFE_MODE_THRESHOLD,
 };
 use hadoop_conf::{Configuration, Environment};
-use hadoop_peers::namenode::{MissingBlocks, NameNodePages, StartState, Startup};
+use hadoop_peers::namenode::{
+    DEFAULT_BLOCK_SIZE, LiveDataNodes, MissingBlocks, NameNodePages, StartState, Startup,
+};
 use hadoop_peers::state::Polled;
 use hadoop_process::tools::time::now_ms;
 use parking_lot::Mutex;
@@ -20,6 +22,9 @@ use crate::model::{
 /// The time for which a sample is reused, however often the NameNode is polled.
 const SAMPLE_TTL: Duration = Duration::from_secs(5);
 
+/// The time for which the list of DataNodes is reused, because it can have megabytes.
+const DATANODES_TTL: Duration = Duration::from_secs(60);
+
 const HANDLER_COUNT: &str = "dfs.namenode.handler.count";
 
 /// The samples of one NameNode.
@@ -28,6 +33,7 @@ pub(super) struct VitalsWatch {
     starts: Mutex<StartWatch>,
     pressure: Mutex<PressureWatch>,
     latest: Mutex<Option<(Instant, Pressure, Option<MissingBlocks>)>>,
+    datanodes: Mutex<Option<(Instant, Option<LiveDataNodes>)>>,
 }
 
 impl VitalsWatch {
@@ -40,6 +46,7 @@ impl VitalsWatch {
         starts.observe(state, now_ms());
         if matches!(state, StartState::Stopped | StartState::Starting(_)) {
             (*self.pressure.lock(), *self.latest.lock()) = Default::default();
+            *self.datanodes.lock() = None;
         }
         let startup = if let StartState::Starting(startup) = state { Some(startup) } else { None };
         (startup, starts.failed_starts())
@@ -72,6 +79,21 @@ impl VitalsWatch {
         *self.latest.lock() = Some((begun, pressure, blocks));
         (pressure, blocks)
     }
+
+    /// Returns the live DataNodes, from a recent reading if there is one.
+    pub(super) async fn live_datanodes(
+        &self,
+        pages: &NameNodePages,
+        block_size: u64,
+    ) -> Option<LiveDataNodes> {
+        let latest = self.datanodes.lock().clone();
+        if let Some((_, nodes)) = latest.filter(|(at, _)| at.elapsed() < DATANODES_TTL) {
+            return nodes;
+        }
+        let nodes = pages.live_datanodes(block_size).await;
+        *self.datanodes.lock() = Some((Instant::now(), nodes.clone()));
+        nodes
+    }
 }
 
 /// Reads the settings of the running process. The site files of the polling host may differ.
@@ -90,7 +112,9 @@ pub(super) fn settings(conf: &Configuration) -> NameNodeSettings {
         value.ok().and_then(|value| u64::try_from(value).ok()).unwrap_or(default)
     };
     let threshold = conf.float(SAFE_MODE_THRESHOLD).map(|threshold| threshold as f32);
+    let block_size = conf.long_bytes(BLOCK_SIZE).ok().and_then(|size| size.try_into().ok());
     NameNodeSettings {
+        block_size: block_size.unwrap_or(DEFAULT_BLOCK_SIZE),
         tailing: tailing_policy(conf),
         tails_in_progress: conf.boolean_or(HA_TAIL_EDITS_IN_PROGRESS, false).unwrap_or(false),
         safe_mode_threshold: threshold.unwrap_or(MissingBlocks::DEFAULT_THRESHOLD),

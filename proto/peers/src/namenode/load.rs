@@ -1,4 +1,4 @@
-//! Reads a NameNode's use of its heap and its RPC queue, and its counts of blocks and DataNodes. None
+//! Reads a NameNode's use of its heap and its RPC queue, and its counts of blocks. None
 //! of these attributes takes the namespace lock.
 
 use serde::Serialize;
@@ -12,7 +12,6 @@ const OLD_GENERATION: &str = "java.lang:type=MemoryPool,name=*d%20Gen*";
 const GC_TIME: &str = "java.lang:type=GarbageCollector,name=*::CollectionTime";
 const MISSING_BLOCKS: &str = "NameNodeInfo::NumberOfMissingBlocks";
 const TOTAL_BLOCKS: &str = "NameNodeInfo::TotalBlocks";
-const LIVE_NODE_COUNT: &str = "FSNamesystemState::NumLiveDataNodes";
 const TOP_CALLS: &str = "FSNamesystemState::TopUserOpCounts";
 
 /// The use of the old generation, which holds the namespace.
@@ -106,11 +105,6 @@ impl NameNodePages {
         let count = self.number(MISSING_BLOCKS).await?;
         let total = if count > 0 { self.number(TOTAL_BLOCKS).await? } else { 0 };
         Some(MissingBlocks { count, total })
-    }
-
-    /// Returns the number of DataNodes that have registered, and are not dead.
-    pub async fn live_datanode_count(&self) -> Option<u64> {
-        self.number(LIVE_NODE_COUNT).await
     }
 
     /// Returns the users and calls of the shortest window, the most frequent first. Only a command

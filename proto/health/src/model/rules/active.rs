@@ -157,14 +157,15 @@ fn failed_parts(situation: &Situation<'_>, findings: &mut Findings) -> Vec<Step>
 /// Reports missing blocks, checkpoints that have stopped, stopped observers and pressure.
 fn vitals(situation: &Situation<'_>, active: &NameNodeInfo, findings: &mut Findings) -> Vec<Step> {
     let nodes = &situation.ns.namenodes;
-    let found = blocks::finding(situation, active)
+    let (sentence, first_steps) = blocks::finding(situation, active).unzip();
+    findings.warnings.extend(sentence);
+    let found = checkpoints::finding(situation, active)
         .into_iter()
-        .chain(checkpoints::finding(situation, active))
         .chain(nodes.iter().filter_map(following::stopped_observer))
         .chain(nodes.iter().flat_map(pressure::findings));
     let (sentences, steps): (Vec<_>, Vec<_>) = found.unzip();
     findings.warnings.extend(sentences);
-    steps
+    first_steps.into_iter().flatten().chain(steps).collect()
 }
 
 /// Only the tools read the list of DataNodes. Safe mode has its own step for them.

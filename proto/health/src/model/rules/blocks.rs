@@ -3,13 +3,16 @@
 use hadoop_peers::namenode::MissingBlocks;
 use hadoop_process::plural::counted;
 
-use super::Situation;
 use super::names::step;
+use super::{Situation, block_reports};
 use crate::model::namenode::NameNodeInfo;
 use crate::model::verdict::Step;
 
-/// Returns a sentence and a step if the active NameNode has missing blocks.
-pub(super) fn finding(situation: &Situation<'_>, active: &NameNodeInfo) -> Option<(String, Step)> {
+/// Returns a sentence and the steps if the active NameNode has missing blocks.
+pub(super) fn finding(
+    situation: &Situation<'_>,
+    active: &NameNodeInfo,
+) -> Option<(String, Vec<Step>)> {
     let missing = active.vitals.missing_blocks.filter(|missing| missing.count > 0)?;
     let settings = active.vitals.settings;
     let threshold = settings.map_or(MissingBlocks::DEFAULT_THRESHOLD, |it| it.safe_mode_threshold);
@@ -19,6 +22,10 @@ pub(super) fn finding(situation: &Situation<'_>, active: &NameNodeInfo) -> Optio
     };
     let blocks = format!("{} of {}", missing.count, counted(missing.total, "block"));
     let verb = if missing.count == 1 { "is" } else { "are" };
+    let sentence = format!("{blocks} {verb} missing, so some files cannot be read.");
+    if let Some(steps) = block_reports::steps(active, "Do not delete files with missing blocks.") {
+        return Some((sentence, steps));
+    }
     let text = format!(
         "No DataNode has an intact replica of {blocks}. A NameNode that starts now {next_start}. \
          Start any DataNode that is down, and check its disks. Delete or restore a damaged file \
@@ -27,8 +34,5 @@ pub(super) fn finding(situation: &Situation<'_>, active: &NameNodeInfo) -> Optio
     let root = situation.option("hdfs://");
     let root = if root.is_empty() { " " } else { &root };
     let command = format!("hdfs fsck{root}/ -list-corruptfileblocks");
-    Some((
-        format!("{blocks} {verb} missing, so some files cannot be read."),
-        step(text, command, None),
-    ))
+    Some((sentence, vec![step(text, command, None)]))
 }

@@ -4,6 +4,7 @@
 
 mod active;
 mod agreement;
+mod block_reports;
 mod blocks;
 mod checkpoints;
 mod commands;

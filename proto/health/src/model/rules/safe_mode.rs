@@ -4,8 +4,8 @@ use hadoop_peers::namenode::MissingBlocks;
 use hadoop_process::plural::counted;
 use hadoop_process::tools::shell::quote;
 
-use super::Situation;
 use super::names::{advice, brief, host, step};
+use super::{Situation, block_reports};
 use crate::model::namenode::{NameNodeInfo, SafeMode, SafeModeCause};
 use crate::model::verdict::Step;
 
@@ -42,7 +42,8 @@ pub(super) fn steps(
             advice(format!("Wait for {id} to leave safe mode. It has just started."))
         }
         SafeModeCause::MissingBlocks => {
-            let datanodes = node.vitals.live_datanodes.filter(|count| *count > 0);
+            let datanodes = node.vitals.live_datanodes.as_ref().map(|nodes| nodes.count);
+            let datanodes = datanodes.filter(|count| *count > 0);
             if let Some((blocks, datanodes)) = safe_mode.lacking_blocks().zip(datanodes) {
                 return lacking_blocks(situation, node, blocks, datanodes);
             }
@@ -72,13 +73,16 @@ fn lacking_blocks(
     datanodes: u64,
 ) -> Vec<Step> {
     let id = brief(&node.id);
+    let lack = format!("{id} lacks {} of {}", blocks.count, counted(blocks.total, "block"));
+    if let Some(steps) = block_reports::steps(node, &format!("{lack}, and must stay in safe mode."))
+    {
+        return steps;
+    }
     let datanodes = counted(datanodes, "DataNode");
     let count = format!(
-        "{id} lacks {} of {}, and has heard from {datanodes}. A restarted NameNode does not know \
+        "{lack}, and has heard from {datanodes}. A restarted NameNode does not know \
          the DataNodes that are absent, so compare that number with the size of your cluster. Start \
          every absent DataNode, and check its disks and that no firewall keeps it from {}.",
-        blocks.count,
-        counted(blocks.total, "block"),
         brief(&node.address),
     );
     // A standby refuses `dfsadmin -report`.
@@ -100,11 +104,27 @@ fn lacking_blocks(
         );
         return vec![count, advice(text)];
     }
+    let refusal = block_reports::REFUSAL;
+    let has_all_blocks = |other: &&NameNodeInfo| {
+        other.known_safe_mode().is_none()
+            && other.vitals.missing_blocks.is_some_and(|it| it.count == 0)
+    };
+    if let Some(active) = situation.ns.namenodes.iter().find(has_all_blocks) {
+        let text = format!(
+            "Do not make {id} leave safe mode, because no block is missing on {}. Check that the \
+             standby follows the edit log, and search its log for \"{refusal}\". See \"Blocks are \
+             missing\" in docs/recovery.md.",
+            brief(&active.id)
+        );
+        return vec![count, advice(text)];
+    }
+    // Hadoop 2.7 does not show that it has accepted the reports of only some of a DataNode's disks.
     let leave = format!(
-        "Only if your cluster has no more than {datanodes} left, and the number of lacking blocks \
-         has not fallen for ten minutes, let {id} leave safe mode as the HDFS superuser. The files \
-         with those blocks stay unreadable. The active NameNode then copies under-replicated \
-         blocks, and deletes the replicas that belong to no file:"
+        "Only if your cluster has no more than {datanodes} left, the number of lacking blocks has \
+         not fallen for ten minutes, and the NameNode does not log \"{refusal}\", let {id} leave \
+         safe mode as the HDFS superuser. The files with those blocks stay unreadable. The active \
+         NameNode then copies under-replicated blocks, and deletes the replicas that belong to no \
+         file:"
     );
     vec![count, step(leave, dfsadmin_at(node, "-safemode leave"), None)]
 }

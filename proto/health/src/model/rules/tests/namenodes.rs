@@ -1,6 +1,6 @@
 //! Tests the advice for NameNodes that start, fail to start or lack blocks, and the form of commands.
 
-use hadoop_peers::namenode::{HeapUse, MissingBlocks, Startup, StartupPhase};
+use hadoop_peers::namenode::{HeapUse, LiveDataNodes, MissingBlocks, Startup, StartupPhase};
 use hadoop_peers::state::{Supervision, Text};
 use itertools::iproduct;
 
@@ -23,9 +23,16 @@ fn fail_starts(ns: &mut NameserviceInfo) {
 fn lack_blocks(ns: &mut NameserviceInfo) {
     for node in &mut ns.namenodes {
         node.safe_mode = Ok(Some(SafeMode::from_explanation(LACKING)));
-        node.vitals.live_datanodes = Some(3);
+        node.vitals.live_datanodes = Some(LiveDataNodes { count: 3, unreported: Vec::new() });
     }
     ns.namenodes[1].readiness = Ok(Readiness::NotReady(LACKING.into()));
+}
+
+fn refuse_reports(ns: &mut NameserviceInfo, count: u64) {
+    let unreported: Vec<_> = (0..count).map(|index| format!("dn{index}:9866").into()).collect();
+    for node in &mut ns.namenodes {
+        node.vitals.live_datanodes = Some(LiveDataNodes { count, unreported: unreported.clone() });
+    }
 }
 
 fn leaves_safe_mode(verdict: &Verdict) -> usize {
@@ -82,10 +89,12 @@ fn an_exit_from_safe_mode_needs_datanodes_and_no_restore() {
     let verdict = judged(lack_blocks).verdict;
     assert!(verdict.steps[0].text.starts_with("nn1 lacks 18 of 40 blocks, and has heard from 3"));
     assert_eq!(leaves_safe_mode(&verdict), 2, "{verdict}");
-    let obstacles: [fn(&mut NameserviceInfo); 4] = [
+    let obstacles: [fn(&mut NameserviceInfo); 6] = [
+        |ns| refuse_reports(ns, 1),
+        |ns| ns.namenodes.iter_mut().for_each(|node| node.vitals.live_datanodes = None),
         |ns| ns.is_restore_ruled_out = false,
         |ns| (ns.is_restore_ruled_out, ns.has_unfinished_restore) = (false, true),
-        |ns| ns.namenodes.iter_mut().for_each(|node| node.vitals.live_datanodes = Some(0)),
+        |ns| refuse_reports(ns, 0),
         |ns| ns.journal.nodes.iter_mut().for_each(|node| node.state = failed(Refused)),
     ];
     for obstacle in obstacles {
@@ -95,8 +104,35 @@ fn an_exit_from_safe_mode_needs_datanodes_and_no_restore() {
 }
 
 #[test]
+fn datanodes_without_a_block_report_are_named_in_safe_mode_and_after_it() {
+    let states: [fn(&mut NameserviceInfo); 2] = [lack_blocks, |ns| {
+        ns.namenodes[0].vitals.missing_blocks = Some(MissingBlocks { count: 18, total: 40 });
+    }];
+    for state in states {
+        let verdict = judged(|ns| (state(ns), refuse_reports(ns, 2)).1).verdict;
+        assert!(verdict.steps[0].text.ends_with("hold data: dn0:9866, dn1:9866."), "{verdict}");
+        assert!(!verdict.to_string().contains("No DataNode has"), "{verdict}");
+        let verdict = judged(|ns| (state(ns), refuse_reports(ns, 5000)).1).verdict;
+        assert!(verdict.steps[0].text.ends_with("dn18:9866 and 4981 more."), "{verdict}");
+    }
+}
+
+#[test]
+fn a_standby_is_not_told_to_leave_safe_mode_while_the_active_namenode_has_all_blocks() {
+    for (count, exits) in [(0, 0), (18, 1)] {
+        let verdict = judged(|ns| {
+            lack_blocks(ns);
+            ns.namenodes[0].safe_mode = Ok(None);
+            ns.namenodes[0].vitals.missing_blocks = Some(MissingBlocks { count, total: 40 });
+        });
+        assert_eq!(leaves_safe_mode(&verdict.verdict), exits, "{}", verdict.verdict);
+    }
+}
+
+#[test]
 fn no_new_step_is_truncated_with_long_host_names() {
-    let states: [fn(&mut NameserviceInfo); 3] = [fail_starts, lack_blocks, |ns| {
+    let lack_reports = |ns: &mut NameserviceInfo| (lack_blocks(ns), refuse_reports(ns, 5000)).1;
+    let states: [fn(&mut NameserviceInfo); 4] = [fail_starts, lack_blocks, lack_reports, |ns| {
         let (heap, big) = (Some(HeapUse { used: 95 << 30, max: 100 << 30 }), u64::from(u32::MAX));
         let vitals = &mut ns.namenodes[0].vitals;
         vitals.pressure = Some(Pressure {
