@@ -460,6 +460,57 @@ pub struct FsStatsResponse {
     pub remaining_bytes: i64,
 }
 
+/// The request of `getDatanodeStorageReport`.
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct StorageReportRequest {
+    #[prost(int32, required, tag = "1")]
+    pub report_type: i32,
+}
+
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct DataNodeId {
+    #[prost(string, tag = "2")]
+    pub host: String,
+    #[prost(uint32, tag = "4")]
+    pub transfer_port: u32,
+}
+
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct DataNodeInfo {
+    #[prost(message, required, tag = "1")]
+    pub id: DataNodeId,
+    #[prost(uint64, tag = "2")]
+    pub capacity: u64,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct Storage {
+    #[prost(int32, tag = "3")]
+    pub storage_type: i32,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct StorageReport {
+    #[prost(uint64, tag = "3")]
+    pub capacity: u64,
+    #[prost(message, required, tag = "7")]
+    pub storage: Storage,
+}
+
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct DataNodeStorageReport {
+    #[prost(message, required, tag = "1")]
+    pub node: DataNodeInfo,
+    #[prost(message, repeated, tag = "2")]
+    pub volumes: Vec<StorageReport>,
+}
+
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct StorageReportResponse {
+    #[prost(message, repeated, tag = "1")]
+    pub reports: Vec<DataNodeStorageReport>,
+}
+
 macro_rules! without_required_fields {
     ($($message:ident),*) => {$(
         impl Required for $message {
@@ -476,6 +527,7 @@ without_required_fields!(
     FsStatsResponse,
     QuotaUsageResponse,
     StoragePoliciesResponse,
+    StorageReportResponse,
     XAttrsResponse,
     FileInfoResponse,
     ListingResponse,

@@ -84,6 +84,7 @@ mod restore {
 mod advice {
     mod broken_hadoop;
     mod console;
+    mod datanodes;
     mod failed_parts;
     mod faults;
     mod following;

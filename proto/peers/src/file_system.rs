@@ -10,10 +10,11 @@ use hadoop_conf::HostPort;
 use hadoop_ipc::call::class_name::SERVICE_FAILED;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
 use hadoop_proto::client_protocol::{
-    BoolResponse, CreateRequest, DeleteRequest, EmptyProto, EventsResponse, FileInfoResponse,
-    FileStatus, ListingRequest, ListingResponse, MkdirsRequest, PathRequest, Permission,
-    RenameRequest, SafeModeRequest, ServerDefaultsResponse, SnapshotRequest,
-    SnapshottableListingResponse, TxIdRequest, TxIdResponse,
+    BoolResponse, CreateRequest, DataNodeStorageReport, DeleteRequest, EmptyProto, EventsResponse,
+    FileInfoResponse, FileStatus, ListingRequest, ListingResponse, MkdirsRequest, PathRequest,
+    Permission, RenameRequest, SafeModeRequest, ServerDefaultsResponse, SnapshotRequest,
+    SnapshottableListingResponse, StorageReportRequest, StorageReportResponse, TxIdRequest,
+    TxIdResponse,
 };
 use hadoop_proto::common::GetServiceStatusResponseProto;
 use hadoop_proto::{Message, Required};
@@ -37,6 +38,9 @@ const CREATE_OR_OVERWRITE: u32 = 3;
 
 /// `CryptoProtocolVersionProto`.
 const ENCRYPTION_ZONES: i32 = 2;
+
+/// `DatanodeReportTypeProto`.
+const LIVE_DATANODES: i32 = 2;
 
 /// `SafeModeActionProto`.
 const SAFEMODE_LEAVE: i32 = 1;
@@ -165,6 +169,15 @@ impl FileSystemClient {
         let request = TxIdRequest { txid: i64::MAX.cast_unsigned() };
         let EventsResponse { events } = self.call("getEditsFromTxid", &request).await?;
         Ok(events.synced_txid)
+    }
+
+    /// Returns the volumes that the NameNode knows on each live DataNode. The caller must be a
+    /// superuser.
+    pub async fn storage_reports(&self) -> Result<Vec<DataNodeStorageReport>, ClientError> {
+        let request = StorageReportRequest { report_type: LIVE_DATANODES };
+        let StorageReportResponse { reports } =
+            self.call("getDatanodeStorageReport", &request).await?;
+        Ok(reports)
     }
 
     /// Creates a directory that only its owner can enter, unless the directory exists.

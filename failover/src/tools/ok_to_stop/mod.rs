@@ -13,15 +13,16 @@ use futures_util::future::join_all;
 use hadoop_conf::HostPort;
 use hadoop_health::model::{ForeignKind, NameNodeInfo};
 use hadoop_health::stop::{
-    DataNode, DataNodeProbe, HostVerdict, JournalChecks, RoleVerdict, Roles, SiteJournals,
-    StopOptions, WantedHost,
+    DataNode, DataNodeProbe, HostVerdict, JournalChecks, NameNodeClients, RoleVerdict, Roles,
+    SiteJournals, StopOptions, WantedHost,
 };
+use hadoop_peers::file_system::FileSystemClient;
 use hadoop_peers::ha_service::NameNodeState;
 use hadoop_peers::namenode::NameNodePages;
 use hadoop_process::tools::ToolExit;
 use itertools::Itertools;
 
-use self::names::{SiteHosts, resolve_all};
+use self::names::{NameNodeServers, SiteHosts, resolve_all};
 use super::Context;
 use crate::monitor::cluster::Member;
 use crate::monitor::overview::{ClusterSnapshot, Collector, Reader};
@@ -39,8 +40,8 @@ const NEVER_CHECKED: [&str; 2] = [
 /// command also works with Hadoop's daemons, and never makes a NameNode read or write an edit. Run
 /// it as the HDFS superuser, for one host at a time.
 ///
-/// A DataNode cannot be stopped while another DataNode misses its heartbeats, or is dead and its
-/// blocks are still being copied.
+/// A DataNode cannot be stopped while another DataNode misses its heartbeats or is in maintenance,
+/// or until the blocks of a dead DataNode or a lost disk have been copied.
 ///
 /// On an idle cluster, the result for a JournalNode is unknown, because only new edits show that
 /// the active NameNode can write to the other JournalNodes. --wait then waits for the next write or
@@ -110,11 +111,13 @@ impl HostCheck {
             SiteHosts::read(conf, &context.nameservices, journals.nodes().flatten().cloned())?;
         let names = site.names_of(name).await;
         let journals = journals.into_checks(access, |node| names.contains(&node.host));
-        let pages = |urls: &Vec<String>| {
-            NameNodePages::new(urls.clone(), Reader::Tool.timeout(), &access.credentials)
+        let timeout = Reader::Tool.timeout();
+        let clients = |NameNodeServers { address, urls }: &NameNodeServers| NameNodeClients {
+            pages: NameNodePages::new(urls.clone(), timeout, &access.credentials),
+            file_system: FileSystemClient::new(address, access.to_namenodes.clone(), timeout),
         };
-        let datanodes = site.web_servers.iter().map(|(nameservice, namenodes)| {
-            (nameservice.clone(), DataNodeProbe::new(namenodes.iter().map(pages).collect()))
+        let datanodes = site.servers.iter().map(|(nameservice, namenodes)| {
+            (nameservice.clone(), DataNodeProbe::new(namenodes.iter().map(clients).collect()))
         });
         let datanodes = datanodes.collect();
         let wanted = resolve_all(name, &names).await;

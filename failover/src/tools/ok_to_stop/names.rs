@@ -20,8 +20,17 @@ pub(super) struct SiteHosts {
     hosts: Vec<Vec<String>>,
     /// The nameservice and the host of each NameNode.
     pub(super) namenodes: Vec<(String, String)>,
-    /// For each nameservice, the candidate URLs of each NameNode's web server.
-    pub(super) web_servers: BTreeMap<String, Vec<Vec<String>>>,
+    /// The servers of each nameservice's NameNodes.
+    pub(super) servers: BTreeMap<String, Vec<NameNodeServers>>,
+}
+
+/// The servers of one NameNode.
+#[derive(Debug)]
+pub(super) struct NameNodeServers {
+    /// The RPC address for clients.
+    pub(super) address: HostPort,
+    /// The candidate URLs of the web server.
+    pub(super) urls: Vec<String>,
 }
 
 impl SiteHosts {
@@ -51,13 +60,14 @@ impl SiteHosts {
         }
         let internal = internal_nameservices(conf)?;
         let mut namenodes = Vec::new();
-        let mut web_servers = BTreeMap::<_, Vec<_>>::new();
+        let mut servers = BTreeMap::<_, Vec<_>>::new();
         for namenode in namenode_rpc_addresses(conf)? {
             let urls = namenode_web_servers(conf, &namenode).unwrap_or_default();
             let Some(name) = namenode.nameservice.filter(|it| internal.contains(it)) else {
                 continue;
             };
-            web_servers.entry(name.clone()).or_default().push(urls);
+            let address = namenode.address.clone();
+            servers.entry(name.clone()).or_default().push(NameNodeServers { address, urls });
             let mut names = vec![namenode.address.host];
             // The service address may be on another network.
             let peers = nameservices.iter().filter(|settings| settings.name == name);
@@ -68,7 +78,7 @@ impl SiteHosts {
             namenodes.push((name, names[0].clone()));
             hosts.push(names);
         }
-        Ok(Self { hosts, namenodes, web_servers })
+        Ok(Self { hosts, namenodes, servers })
     }
 
     pub(super) fn all_names(&self) -> BTreeSet<&String> {

@@ -17,8 +17,8 @@ pub(super) fn datanode(nameservice: &str, verdict: Polled<DataNodeVerdict>) -> R
         Ok(DataNodeVerdict { remaining, obstacles, warnings }) => RoleVerdict {
             ok_to_stop: obstacles.is_empty(),
             summary: format!(
-                "The number of live DataNodes of {nameservice} on other hosts is {remaining}. This is \
-                 a check for one host at a time."
+                "The number of live DataNodes of {nameservice} in service on other hosts is \
+                 {remaining}. This is a check for one host at a time."
             ),
             problems: [obstacles, warnings].concat(),
             not_checked: vec!["files with a replication factor of 1".to_owned()],
@@ -27,9 +27,7 @@ pub(super) fn datanode(nameservice: &str, verdict: Polled<DataNodeVerdict>) -> R
         Err(error) => RoleVerdict {
             unknown: true,
             summary: format!("It is unknown whether {nameservice} needs a DataNode on the host."),
-            problems: vec![format!(
-                "cannot read the DataNodes from the active NameNode's web server: {error}"
-            )],
+            problems: vec![format!("cannot read the DataNodes from the active NameNode: {error}")],
             ..role
         },
     }

@@ -12,7 +12,7 @@ mod stop_check;
 mod write_evidence;
 
 pub use command::{JournalChecks, Roles, SiteJournals, StopOptions};
-pub use datanodes::{DataNode, DataNodeProbe, DataNodeVerdict};
+pub use datanodes::{DataNode, DataNodeProbe, DataNodeVerdict, NameNodeClients};
 pub use host::WantedHost;
 pub use host_verdict::{HostVerdict, JournalVerdict, RoleVerdict};
 pub use stop_check::{StopCheck, StopVerdict};

@@ -140,6 +140,13 @@ impl UserHosts {
         self.datanodes.drain(..).try_for_each(Daemon::kill)
     }
 
+    /// Kills the DataNode of one host.
+    pub fn kill_datanode(&mut self, name: &str) -> Result<()> {
+        let log = self.lab.host(name)?.log("datanode");
+        let index = self.datanodes.iter().position(|daemon| daemon.log() == log);
+        self.datanodes.remove(index.context("the host runs no DataNode")?).kill()
+    }
+
     /// Returns its PID, if it runs.
     pub fn pid(&mut self, name: &str, process: UserProcess) -> Result<Option<Pid>> {
         let running = self.is_running(name, process)?;

@@ -3,7 +3,9 @@ use std::time::Duration;
 use itertools::iproduct;
 
 use super::probe::parse_nodes;
-use super::rules::AdminState::{Decommissioned, InMaintenance, InService, Leaving};
+use super::rules::AdminState::{
+    Decommissioned, Decommissioning, EnteringMaintenance, InMaintenance, InService,
+};
 use super::rules::*;
 
 const DAY: u64 = 86_400;
@@ -23,6 +25,9 @@ fn node(silence: u64) -> DataNode {
         is_dead: silence > 630,
         silence: Duration::from_secs(silence),
         admin_state: InService,
+        disk_failure_age: None,
+        missing_disk_age: None,
+        lacks_block_report: false,
     }
 }
 
@@ -83,9 +88,9 @@ fn a_loss_blocks_from_its_first_second_until_the_last_copy() {
 }
 
 #[test]
-fn nothing_that_stays_the_same_blocks_for_ever() {
+fn no_old_death_blocks_for_ever() {
     let counts = [0, 7];
-    let states = [InService, Leaving, InMaintenance, Decommissioned];
+    let states = [InService, Decommissioning, Decommissioned];
     for (waiting, copying, endangered, admin_state, is_safe_mode, has_survivors) in
         iproduct!(counts, counts, [None, Some(7)], states, [false, true], [false, true])
     {
@@ -121,6 +126,93 @@ fn a_recent_death_blocks_without_copies_only_if_a_last_replica_may_be_at_stake()
 }
 
 #[test]
+fn a_lost_disk_blocks_until_the_last_copy() {
+    // The DataNode reports a failure, or the NameNode's list of volumes shows the loss, or both.
+    let signs = [(true, false), (false, true), (true, true)];
+    for ((has_failed, is_listed), queued_at, duration) in iproduct!(signs, [1, 305], [9, 900]) {
+        let done_at = queued_at + duration;
+        for lost_for in 0..1300 {
+            let is_blocked = is_blocked(|at, report| {
+                let age = lost_for + at;
+                let node = &mut report.others[0];
+                node.disk_failure_age = has_failed.then(|| Duration::from_secs(age));
+                node.missing_disk_age =
+                    is_listed.then(|| Duration::from_secs(age.saturating_sub(queued_at)));
+                // A backlog that does not shrink during the check must block too.
+                if (queued_at..done_at).contains(&age) {
+                    report.backlog = backlog(50, 4, None);
+                }
+            });
+            if lost_for + 12 < done_at {
+                assert!(is_blocked, "{lost_for} s after the loss, until {done_at}");
+            } else if lost_for >= done_at.max(320) {
+                assert!(!is_blocked, "{lost_for} s after the loss, until {done_at}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_lost_disk_does_not_block_if_it_is_old_or_unneeded_or_on_the_host() {
+    let lose = |node: &mut DataNode, age| {
+        node.disk_failure_age = Some(Duration::from_secs(age));
+        node.missing_disk_age = node.disk_failure_age;
+    };
+    assert!(!is_blocked(|_, report| {
+        lose(&mut report.others[0], DAY);
+        report.backlog = backlog(7, 7, Some(7));
+    }));
+    assert!(!is_blocked(|_, report| lose(&mut report.own[0], 0)));
+    assert!(!is_blocked(|_, report| {
+        lose(&mut report.others[0], 0);
+        report.others[0].admin_state = Decommissioned;
+    }));
+}
+
+#[test]
+fn a_datanode_with_a_fast_clock_does_not_block_for_ever() {
+    assert_eq!(failure_age(1000, 5000), Some(Duration::from_secs(4)));
+    assert_eq!(failure_age(60_000, 5000), Some(Duration::ZERO));
+    assert_eq!(failure_age(DAY * 1000, 5000), None);
+}
+
+#[test]
+fn another_node_in_maintenance_blocks_unless_the_whole_host_is_in_maintenance() {
+    let hosts: [(&[AdminState], bool); 6] = [
+        (&[InService], true),
+        (&[Decommissioning], true),
+        (&[EnteringMaintenance], true),
+        (&[InMaintenance, InService], true),
+        (&[InMaintenance], false),
+        (&[InMaintenance, Decommissioned], false),
+    ];
+    let others = [0, 100, 700, DAY].map(|silence| (InMaintenance, silence));
+    let others = others.into_iter().chain([(EnteringMaintenance, 0), (EnteringMaintenance, DAY)]);
+    for ((own, expected), (admin_state, silence)) in iproduct!(hosts, others) {
+        let verdict = check(TIMING, |_, report| {
+            report.own =
+                own.iter().map(|&admin_state| DataNode { admin_state, ..node(1) }).collect();
+            report.others.push(DataNode { admin_state, ..node(silence) });
+        });
+        assert_eq!(verdict.obstacles.len(), usize::from(expected), "{own:?} {verdict:?}");
+        assert!(admin_state != InMaintenance || verdict.remaining == 2, "{verdict:?}");
+    }
+}
+
+#[test]
+fn a_node_without_a_block_report_blocks_while_replicas_may_be_lacking() {
+    for (backlog, expected) in
+        [(None, true), (backlog(7, 0, None), true), (backlog(0, 0, None), false)]
+    {
+        let is_blocked = is_blocked(|_, report| {
+            report.others[0].lacks_block_report = true;
+            report.backlog = backlog;
+        });
+        assert_eq!(is_blocked, expected, "{backlog:?}");
+    }
+}
+
+#[test]
 fn a_restarted_namenode_blocks_only_while_it_copies() {
     let timing = Timing { uptime: Duration::from_secs(600), ..TIMING };
     for (is_included, is_copying) in iproduct!([false, true], [false, true]) {
@@ -147,7 +239,7 @@ fn a_new_active_namenode_blocks_while_it_finds_and_copies_lost_blocks() {
 #[test]
 fn a_planned_removal_does_not_block() {
     assert!(!is_blocked(|at, report| {
-        report.others[0].admin_state = Leaving;
+        report.others[0].admin_state = Decommissioning;
         report.others.push(DataNode { admin_state: Decommissioned, ..node(100 + at) });
         report.backlog = backlog(90 - at, 4, Some(0));
     }));
@@ -167,12 +259,17 @@ fn a_host_whose_datanode_is_dead_or_decommissioned_holds_no_needed_replica() {
 fn the_lists_of_hadoop_2_and_3_are_parsed() {
     let text = r#"{"a:50010":{"lastContact":700,"decommissioned":true,"xferaddr":"192.0.2.1:50010"},
         "b:9866":{"lastContact":-5,"adminState":"In Maintenance","xferaddr":"2001:db8::1:9866"}}"#;
-    let nodes = parse_nodes(text, true).unwrap();
+    let nodes = parse_nodes(text, true, |_| false).unwrap();
     let fields: Vec<_> = nodes
         .iter()
         .map(|it| (&*it.host, it.address.unwrap().to_string(), it.admin_state))
         .collect();
     let expected = [("a", "192.0.2.1", Decommissioned), ("b", "2001:db8::1", InMaintenance)];
     assert_eq!(fields, expected.map(|(host, address, state)| (host, address.to_owned(), state)));
-    assert_eq!(parse_nodes(r#"{"a:1":{"xferaddr":"192.0.2.1:1"}}"#, false), None);
+    assert_eq!(parse_nodes(r#"{"a:1":{"xferaddr":"192.0.2.1:1"}}"#, false, |_| false), None);
+    let text = r#"{"a:1":{"lastContact":0,"xferaddr":"192.0.2.1:1","lastVolumeFailureDate":1,
+        "adminState":"Entering Maintenance","numBlocks":0,"blockPoolUsed":9,"blockPoolUsedPercent":0.5}}"#;
+    let node = &parse_nodes(text, false, |state| state.is_missing(8, Duration::ZERO)).unwrap()[0];
+    assert_eq!(node.admin_state, EnteringMaintenance);
+    assert!(node.lacks_block_report && node.disk_failure_age > Some(Duration::from_secs(DAY)));
 }
