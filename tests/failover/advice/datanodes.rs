@@ -2,6 +2,7 @@
 //! loss of a disk, in maintenance, and after a refused block report.
 
 use std::fs;
+use std::path::Path;
 
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
@@ -51,30 +52,46 @@ fn await_approval(console: &Console) -> Result<String> {
 
 #[test]
 #[ignore = "slow: see tests/release-steps.txt"]
-fn no_file_becomes_unreadable_after_a_datanode_returns_without_a_disk() {
+fn no_file_becomes_unreadable_beside_a_lost_disk_or_a_datanode_in_maintenance() {
     WorkDir::run("failover.advice.datanodes.disk", |root| {
         let console = &mut Console::create(root)?;
+        let has_maintenance = console.site.release()?.hadoop >= Version(3, 0, 0);
+        let hosts_file = root.join("hosts.json");
+        if has_maintenance {
+            let manager = "org.apache.hadoop.hdfs.server.blockmanagement.CombinedHostFileManager";
+            fs::write(&hosts_file, "[]")?;
+            console.set("dfs.namenode.hosts.provider.classname", manager)?;
+            console.set("dfs.hosts", &hosts_file.to_string_lossy())?;
+            console.set("dfs.namenode.decommission.interval", "3")?;
+        }
         console.set("dfs.datanode.data.dir", "/var/hadoop/disk1,/var/hadoop/disk2")?;
         console.set("dfs.datanode.failed.volumes.tolerated", "1")?;
         console.set("dfs.namenode.heartbeat.recheck-interval", "60000")?;
         console.set("dfs.namenode.stale.datanode.interval", "15000")?;
         set_up(console)?;
 
-        // An empty mount point becomes a new volume, and no failure is reported.
-        restart_node5(console, "mv disk2 unmounted; mkdir disk2")?;
+        // An empty mount point becomes a new volume, and no failure is reported. If it were the last
+        // directory, Hadoop 2.7 would give the DataNode a new identity, and copy the blocks at once.
+        restart_node5(console, "mv disk1 unmounted; mkdir disk1")?;
         let printed = await_approval(console)?;
         read_without_node4(console)?;
         ensure!(printed.contains("still counts the replicas on a disk that node5"), "{printed}");
 
         console.hosts.start_datanode("node4")?;
         await_stale_datanodes(console, 0)?;
-        restart_node5(console, "mv disk1 failed; touch disk1")?;
+        restart_node5(console, "mv disk2 failed; touch disk2")?;
         await_output(console, "client", CHECK_NODE4, &["a disk that node5", "status 1"])?;
         console.run("client", "zkfc-rs ok-to-stop node5")?;
         console.run("client", "zkfc-rs ok-to-stop node4 --wait --timeout 280")?;
         let other_user = format!("HADOOP_USER_NAME=alice {CHECK_NODE4}");
         await_output(console, "client", &other_user, &["UNKNOWN", "superuser", "status 1"])?;
-        read_without_node4(console)
+        read_without_node4(console)?;
+
+        if has_maintenance {
+            console.hosts.start_datanode("node4")?;
+            check_maintenance(console, &hosts_file)?;
+        }
+        Ok(())
     });
 }
 
@@ -94,39 +111,26 @@ fn await_stale_datanodes(console: &Console, count: usize) -> Result<()> {
     console.repeat("client", &format!("{read} | grep -q 'NumStaleDataNodes\" : {count}'"))
 }
 
-#[test]
-#[ignore = "slow: see tests/release-steps.txt"]
-fn hadoop_3_keeps_every_file_readable_beside_a_datanode_in_maintenance() {
-    WorkDir::run("failover.advice.datanodes.maintenance", |root| {
-        let console = &mut Console::create(root)?;
-        let manager = "org.apache.hadoop.hdfs.server.blockmanagement.CombinedHostFileManager";
-        let hosts_file = root.join("hosts.json");
-        fs::write(&hosts_file, "[]")?;
-        console.set("dfs.namenode.hosts.provider.classname", manager)?;
-        console.set("dfs.hosts", &hosts_file.to_string_lossy())?;
-        console.set("dfs.namenode.decommission.interval", "3")?;
-        set_up(console)?;
-        let set_maintenance = |console: &Console, hosts: &[&str]| {
-            let entry = |host| json!({"hostName": host, "adminState": "IN_MAINTENANCE"});
-            fs::write(&hosts_file, hosts.iter().map(entry).collect::<Value>().to_string())?;
-            console.dfsadmin("nn01", "-refreshNodes").map(drop)
-        };
+fn check_maintenance(console: &mut Console, hosts_file: &Path) -> Result<()> {
+    let set_maintenance = |console: &Console, hosts: &[&str]| {
+        let entry = |host| json!({"hostName": host, "adminState": "IN_MAINTENANCE"});
+        fs::write(hosts_file, hosts.iter().map(entry).collect::<Value>().to_string())?;
+        console.dfsadmin("nn01", "-refreshNodes").map(drop)
+    };
 
-        set_maintenance(console, &["node5"])?;
-        console.repeat("client", "hdfs dfsadmin -report | grep 'Status : In maintenance'")?;
-        let printed = console.shell("client", CHECK_NODE4)?;
-        println!("{printed}");
-        if !printed.contains("status 1") {
-            read_without_node4(console)?;
-        }
-        ensure!(printed.contains("in maintenance or entering it: node5"), "{printed}");
-        console.run("client", "zkfc-rs ok-to-stop node5 --wait")?;
-        console.hosts.kill_datanode("node5")?;
+    set_maintenance(console, &["node5"])?;
+    console.repeat("client", "hdfs dfsadmin -report | grep 'Status : In maintenance'")?;
+    let printed = console.shell("client", CHECK_NODE4)?;
+    println!("{printed}");
+    for text in ["in maintenance or entering it: node5", "status 1"] {
+        ensure!(printed.contains(text), "no {text:?} in {printed}");
+    }
+    console.run("client", "zkfc-rs ok-to-stop node5 --wait")?;
+    console.hosts.kill_datanode("node5")?;
 
-        set_maintenance(console, &["node4", "node5"])?;
-        await_approval(console)?;
-        read_without_node4(console)
-    });
+    set_maintenance(console, &["node4", "node5"])?;
+    await_approval(console)?;
+    read_without_node4(console)
 }
 
 #[test]
