@@ -141,39 +141,58 @@ fn a_refused_block_report_is_not_taken_for_lost_data() {
         let console = &mut Console::create(root)?;
         console.set("dfs.ha.zkfc.rs.self-fencing", "false")?;
         console.set("dfs.blocksize", "128k")?;
-        console.set("dfs.namenode.fs-limits.min-block-size", "512")?;
+        console.set("dfs.namenode.fs-limits.min-block-size", "1024")?;
         console.set("dfs.namenode.heartbeat.recheck-interval", "1000")?;
         console.set("dfs.namenode.safemode.extension", "0")?;
         console.set_up(&QUORUM)?;
-        let write = "head -c 204800 /dev/zero | hdfs dfs -D dfs.blocksize=512 -put - /many-blocks";
-        console.run("client", write)?;
+        console.run("client", "head -c 204800 /dev/zero | hdfs dfs -put - /two-blocks")?;
         console.hosts.start_datanode("node4")?;
 
-        // A heartbeat fits into this limit, but the report of 400 blocks does not.
-        console.set(LIMIT, "2500")?;
+        // Hadoop 3 does not start with a limit of 512 KiB or less.
+        console.hosts.kill_datanode("node1")?;
+        enlarge_block_report(console)?;
+        console.set(LIMIT, "530000")?;
         restart_namenodes(console)?;
-        let printed = await_status(console, &["nn1 lacks 403 of", "nn2 lacks 403 of"])?;
+        console.hosts.start_datanode("node1")?;
+        let log = console.hosts.lab.host("nn01")?.log("namenode");
+        console.repeat("nn01", &format!("grep -q 'maximum configured RPC' {}", log.display()))?;
+        let printed = await_status(console, &["nn1 lacks 5 of", "nn2 lacks 5 of"])?;
         ensure!(!printed.contains("-safemode leave"), "an exit is offered: {printed}");
         let port = if console.site.release()?.hadoop < Version(3, 0, 0) { 50010 } else { 9866 };
         let named = format!("hold data: node1:{port}.");
         ensure!(printed.matches(&named).count() == 2, "{printed}");
-        let log = console.hosts.lab.host("nn01")?.log("namenode");
-        console
-            .run("nn01", &format!("grep -q 'maximum configured RPC length' {}", log.display()))?;
 
         console.hosts.kill_datanode("node1")?;
         let exits = ["nn01", "nn02"].map(|host| format!("{host}:8020 -safemode leave"));
         await_status(console, &[&exits[0], &exits[1]])?;
         follow(console, "Only if your cluster has no more than 1 DataNode")?;
         console.hosts.start_datanode("node1")?;
-        let printed = await_status(console, &["403 of 403 blocks are missing", &named])?;
+        let printed = await_status(console, &["5 of 5 blocks are missing", &named])?;
         ensure!(!printed.contains("No DataNode has an intact replica"), "{printed}");
         await_output(console, "client", CHECK_NODE4, &["block report from node1", "status 1"])?;
 
         console.set(LIMIT, "134217728")?;
         restart_namenodes(console)?;
-        console.repeat("client", "test $(hdfs dfs -cat /many-blocks | wc -c) = 204800")
+        console.repeat("client", "test $(hdfs dfs -cat /two-blocks | wc -c) = 204800")
     });
+}
+
+/// Adds empty replicas of no file to the stopped DataNode on node1, until its report exceeds 600 KB.
+fn enlarge_block_report(console: &Console) -> Result<()> {
+    let pool = console.shell("node1", "cd /var/hadoop; echo dfs/data/current/BP-*")?;
+    let finalized = console.hosts.lab.host("node1")?.var_hadoop().join(pool.trim());
+    let finalized = finalized.join("current/finalized");
+    for (outer, inner) in (0..32_u64).flat_map(|outer| (0..32_u64).map(move |inner| (outer, inner)))
+    {
+        let directory = finalized.join(format!("subdir{outer}/subdir{inner}"));
+        fs::create_dir_all(&directory)?;
+        for index in 0..48 {
+            let id = (1 << 60) | (outer << 16) | (inner << 8) | index;
+            fs::write(directory.join(format!("blk_{id}")), "")?;
+            fs::write(directory.join(format!("blk_{id}_1001.meta")), "")?;
+        }
+    }
+    Ok(())
 }
 
 fn restart_namenodes(console: &mut Console) -> Result<()> {
