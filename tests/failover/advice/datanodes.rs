@@ -52,18 +52,9 @@ fn await_approval(console: &Console) -> Result<String> {
 
 #[test]
 #[ignore = "slow: see tests/release-steps.txt"]
-fn no_file_becomes_unreadable_beside_a_lost_disk_or_a_datanode_in_maintenance() {
+fn no_file_becomes_unreadable_after_a_datanode_returns_without_a_disk() {
     WorkDir::run("failover.advice.datanodes.disk", |root| {
         let console = &mut Console::create(root)?;
-        let has_maintenance = console.site.release()?.hadoop >= Version(3, 0, 0);
-        let hosts_file = root.join("hosts.json");
-        if has_maintenance {
-            let manager = "org.apache.hadoop.hdfs.server.blockmanagement.CombinedHostFileManager";
-            fs::write(&hosts_file, "[]")?;
-            console.set("dfs.namenode.hosts.provider.classname", manager)?;
-            console.set("dfs.hosts", &hosts_file.to_string_lossy())?;
-            console.set("dfs.namenode.decommission.interval", "3")?;
-        }
         console.set("dfs.datanode.data.dir", "/var/hadoop/disk1,/var/hadoop/disk2")?;
         console.set("dfs.datanode.failed.volumes.tolerated", "1")?;
         console.set("dfs.namenode.heartbeat.recheck-interval", "60000")?;
@@ -80,17 +71,12 @@ fn no_file_becomes_unreadable_beside_a_lost_disk_or_a_datanode_in_maintenance() 
         console.hosts.start_datanode("node4")?;
         await_stale_datanodes(console, 0)?;
         restart_node5(console, "mv disk2 failed; touch disk2")?;
-        await_output(console, "client", CHECK_NODE4, &["a disk that node5", "status 1"])?;
-        console.run("client", "zkfc-rs ok-to-stop node5")?;
-        console.run("client", "zkfc-rs ok-to-stop node4 --wait --timeout 280")?;
-        let other_user = format!("HADOOP_USER_NAME=alice {CHECK_NODE4}");
-        await_output(console, "client", &other_user, &["UNKNOWN", "superuser", "status 1"])?;
+        let printed = await_approval(console)?;
         read_without_node4(console)?;
+        ensure!(printed.contains("a disk of node5"), "{printed}");
 
-        if has_maintenance {
-            console.hosts.start_datanode("node4")?;
-            check_maintenance(console, &hosts_file)?;
-        }
+        let other_user = "HADOOP_USER_NAME=alice zkfc-rs ok-to-stop node5 2>&1 || echo status $?";
+        await_output(console, "client", other_user, &["UNKNOWN", "superuser", "status 1"])?;
         Ok(())
     });
 }
@@ -109,6 +95,24 @@ fn await_stale_datanodes(console: &Console, count: usize) -> Result<()> {
     let bean = "Hadoop:service=NameNode,name=FSNamesystemState::NumStaleDataNodes";
     let read = format!("curl -s 'nn01:50070/jmx?get={bean}'");
     console.repeat("client", &format!("{read} | grep -q 'NumStaleDataNodes\" : {count}'"))
+}
+
+#[test]
+#[ignore = "slow: see tests/release-steps.txt"]
+fn hadoop_3_keeps_every_file_readable_beside_a_datanode_in_maintenance() {
+    WorkDir::run("failover.advice.datanodes.maintenance", |root| {
+        let console = &mut Console::create(root)?;
+        let manager = "org.apache.hadoop.hdfs.server.blockmanagement.CombinedHostFileManager";
+        let hosts_file = root.join("hosts.json");
+        fs::write(&hosts_file, "[]")?;
+        console.set("dfs.namenode.hosts.provider.classname", manager)?;
+        console.set("dfs.hosts", &hosts_file.to_string_lossy())?;
+        console.set("dfs.namenode.decommission.interval", "3")?;
+        // The user's site files name an exclude file that does not exist here.
+        console.set("dfs.hosts.exclude", "")?;
+        set_up(console)?;
+        check_maintenance(console, &hosts_file)
+    });
 }
 
 fn check_maintenance(console: &mut Console, hosts_file: &Path) -> Result<()> {
