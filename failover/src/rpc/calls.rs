@@ -3,7 +3,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use hadoop_health::model::{ClusterInfo, ControllerReport};
+use hadoop_health::model::{ClusterInfo, ControllerReport, Health};
 use hadoop_health::overview::Response;
 use hadoop_ipc::call::{RpcException, class_name};
 use hadoop_ipc::client::{HowClosed, Target};
@@ -142,6 +142,18 @@ impl PeerController {
         let JsonProto { json } =
             self.client.call(timeout, ControllerReport::METHOD, &request).await.ok()?;
         serde_json::from_str(&json).ok()
+    }
+
+    /// Whether the controller reports that its NameNode is unhealthy, or may have another history
+    /// than the journal.
+    pub(crate) async fn doubts_its_namenode(&self, timeout: Duration) -> bool {
+        self.report(timeout).await.is_some_and(
+            |ControllerReport { health, host_faults, .. }| {
+                matches!(health, Some(Health::Unhealthy(_)))
+                    || host_faults.has_diverged
+                    || host_faults.is_rollback_suspected
+            },
+        )
     }
 
     /// Makes the controller repeat its fencing test. Hadoop's ZKFC does not support this call.

@@ -288,6 +288,17 @@ impl NameNodes {
         }
     }
 
+    /// Whether a standby's controller has a reason why that NameNode should not take over.
+    pub(super) async fn is_doubted(&self, standby: &NameNodeId, limit: Duration) -> bool {
+        // A report examines the real host, which a simulation must not do.
+        if crate::simulation::host().is_some() {
+            return false;
+        }
+        let Ok(address) = self.controller_address(standby, None) else { return false };
+        let controller = PeerController::new(address, &self.options.clone().without_retries());
+        controller.doubts_its_namenode(limit).await
+    }
+
     /// Asks another controller to leave the election, or to rejoin it. No controller is asked to
     /// leave unless this host reaches the JournalNodes, because no NameNode would be active
     /// afterwards.

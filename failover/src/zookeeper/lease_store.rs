@@ -50,7 +50,7 @@ pub(crate) struct LeaseTerms {
     /// The JournalNodes, and the epoch that each had promised.
     pub(crate) journal_nodes: Vec<String>,
     pub(crate) epochs: Vec<Option<u64>>,
-    /// The time since boot at which the NameNode last had its lease. Release 0.3.0 does not store it.
+    /// The time since boot at which the record was written. Release 0.3.0 does not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) renewed_at_ms: Option<u64>,
 }

@@ -131,10 +131,14 @@ impl ProbeCalls {
     async fn reporting_lock<T>(&self, call: impl Future<Output = T>, interim: &StateSender) -> T {
         let test_lock = async {
             sleep(LOCK_TEST_DELAY).await;
-            if matches!(self.client.is_in_safe_mode().await, Ok(false)) {
-                // After a GC pause, both calls return at about the same time.
-                sleep(LOCK_TEST_DELAY).await;
-                interim.send_replace(Some(EditLogState::Locked));
+            if self.client.trash_interval().await.is_ok() {
+                // Hadoop 3 writes this call to its audit log, which may be on the hung disk.
+                let safe_mode = timeout(LOCK_TEST_DELAY, self.client.is_in_safe_mode());
+                // After a GC pause, the blocked call may return a moment later.
+                let (safe_mode, ()) = tokio::join!(safe_mode, sleep(LOCK_TEST_DELAY));
+                if !matches!(safe_mode, Ok(Ok(true))) {
+                    interim.send_replace(Some(EditLogState::Locked));
+                }
             }
             pending().await
         };

@@ -23,7 +23,7 @@ use tracing::{error, info, warn};
 use self::rules::{StallHistory, StallLimits, StallPoll, StallSurvey, StallVerdict};
 use super::namenodes::NameNodes;
 use crate::clock::since_boot;
-use crate::election::{ElectorState, Status, SurveyPurpose};
+use crate::election::{ElectorState, Standby, Status, SurveyPurpose};
 use crate::journals::{JournalEnd, JournalQuorum};
 use crate::namenode::HealthReport;
 use crate::settings::ControllerSettings;
@@ -32,7 +32,7 @@ use crate::types::{Health, ServiceState};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
-/// How long a poll waits for the NameNode. The calls stay in flight for the next poll.
+/// How long a poll waits for the NameNode, or for the report of another controller.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The time that fencing gets after the graceful step.
@@ -167,6 +167,7 @@ async fn poll_forever(namenodes: Arc<NameNodes>, term: Arc<Mutex<ActiveTerm>>) {
         if term.lock().history.needs_survey() {
             let survey = Box::pin(namenodes.survey(SurveyPurpose::Stop, None)).await;
             let is_timeout_safe = is_timeout_safe(&namenodes.settings).await;
+            let has_ready_standby = can_take_over(&namenodes, &survey.standbys).await;
             let mut term = term.lock();
             let running_time = term.running_time;
             term.history.record_survey(StallSurvey {
@@ -176,11 +177,20 @@ async fn poll_forever(namenodes: Arc<NameNodes>, term: Arc<Mutex<ActiveTerm>>) {
                     && survey.journal_nodes.is_some_and(|count| {
                         count.on_this_host + count.on_other_hosts >= majority(count.configured)
                     }),
-                has_ready_standby: survey.standbys.iter().any(|standby| standby.is_ready),
+                has_ready_standby,
             });
         }
         sleep(POLL_INTERVAL).await;
     }
+}
+
+async fn can_take_over(namenodes: &NameNodes, standbys: &[Standby]) -> bool {
+    for standby in standbys.iter().filter(|standby| standby.is_ready) {
+        if !namenodes.is_doubted(&standby.id, PROBE_TIMEOUT).await {
+            return true;
+        }
+    }
+    false
 }
 
 async fn read_journal_end(namenodes: &NameNodes, since: u64) -> Option<JournalEnd> {

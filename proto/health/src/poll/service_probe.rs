@@ -128,7 +128,7 @@ mod tests {
             let length = connection.read(&mut buffer).unwrap();
             received += &String::from_utf8_lossy(&buffer[..length]);
         }
-        for method in ["getFileInfo", "getCurrentEditLogTxid", "setSafeMode"] {
+        for method in ["getFileInfo", "getCurrentEditLogTxid", "getServerDefaults"] {
             assert_eq!(received.matches(method).count(), 1, "{method}");
         }
     }
