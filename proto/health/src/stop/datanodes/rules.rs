@@ -288,7 +288,8 @@ fn reason_to_wait(reports: &[Report], time_to_queue: Duration) -> Option<String>
     })
 }
 
-/// The copies from a node that is leaving do not count, because that node still serves its blocks.
+/// The copies from a node that is leaving do not count, because that node still serves its blocks,
+/// unless some block has no spare replica, as after the loss of a disk.
 /// A new active NameNode first has to find the blocks, so its backlog grows. But so does a backlog
 /// of replicas that cannot be placed, which must not block a stop.
 fn changing_backlog(reports: &[Report]) -> Option<String> {
@@ -303,7 +304,8 @@ fn changing_backlog(reports: &[Report]) -> Option<String> {
     let is_copying = reports.iter().skip(1).filter_map(|it| it.backlog).any(|it| it.copying > 0);
     let is_endangered = last.backlog?.endangered.is_some_and(|count| count > 0);
     let is_discovering = after > before && (before == 0 || is_endangered);
-    (is_copying && 0 < after && (after < before || is_discovering) && !is_planned)
+    let is_harmless = is_planned && !is_endangered;
+    (is_copying && 0 < after && (after < before || is_discovering) && !is_harmless)
         .then(|| format!("the NameNode is replacing lost replicas, with {after} to go"))
 }
 

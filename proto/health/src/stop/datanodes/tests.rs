@@ -243,6 +243,10 @@ fn a_planned_removal_does_not_block() {
         report.others.push(DataNode { admin_state: Decommissioned, ..node(100 + at) });
         report.backlog = backlog(90 - at, 4, Some(0));
     }));
+    assert!(is_blocked(|at, report| {
+        report.others[0].admin_state = Decommissioning;
+        report.backlog = backlog(90 - at, 4, Some(1));
+    }));
 }
 
 #[test]
