@@ -57,6 +57,7 @@ fn send_heartbeat(heartbeats: &mut io::PipeWriter, namenode: &Running) {
             "own_epochs": [1],
             "is_superseded": false,
             "phase": "Serving",
+            "suspensions": {"total": Duration::ZERO},
         },
     });
     writeln!(heartbeats, "{heartbeat}").unwrap();
