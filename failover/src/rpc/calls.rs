@@ -144,12 +144,15 @@ impl PeerController {
         serde_json::from_str(&json).ok()
     }
 
-    /// Whether the controller reports that its NameNode is unhealthy, or may have another history
-    /// than the journal.
+    /// Whether the controller reports that its NameNode could not take over, or may have another
+    /// history than the journal.
     pub(crate) async fn doubts_its_namenode(&self, timeout: Duration) -> bool {
         self.report(timeout).await.is_some_and(
             |ControllerReport { health, host_faults, .. }| {
                 matches!(health, Some(Health::Unhealthy(_)))
+                    || host_faults.lacks_zookeeper
+                    || host_faults.lacks_journalnodes
+                    || host_faults.lacks_writable_directory
                     || host_faults.has_diverged
                     || host_faults.is_rollback_suspected
             },

@@ -115,8 +115,8 @@ impl DivergenceWatch {
         }
     }
 
-    /// Whether the local NameNode may have missed a rollback. A suspicion prevents no takeover,
-    /// because it also arises for a standby that has not read the edit of `finalize` yet.
+    /// Whether the local NameNode may have missed a rollback. This controller still takes a free
+    /// lock, because a suspicion also arises before a standby has read the edit of `finalize`.
     pub(super) fn is_rollback_suspected(&self) -> bool {
         let rollback = self.check.as_ref().and_then(|check| check.rollback.as_ref());
         rollback.is_some_and(RollbackWatch::is_suspected)

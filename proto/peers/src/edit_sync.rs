@@ -33,6 +33,9 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(900);
 /// The time after which the probe finds out whether its call is waiting for the edit log.
 const LOCK_TEST_DELAY: Duration = Duration::from_secs(1);
 
+/// How long the probe waits to learn whether safe mode explains a locked edit log.
+const SAFE_MODE_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// The state of an active NameNode's edit log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EditLogState {
@@ -133,7 +136,7 @@ impl ProbeCalls {
             sleep(LOCK_TEST_DELAY).await;
             if self.client.trash_interval().await.is_ok() {
                 // Hadoop 3 writes this call to its audit log, which may be on the hung disk.
-                let safe_mode = timeout(LOCK_TEST_DELAY, self.client.is_in_safe_mode());
+                let safe_mode = timeout(SAFE_MODE_TIMEOUT, self.client.is_in_safe_mode());
                 // After a GC pause, the blocked call may return a moment later.
                 let (safe_mode, ()) = tokio::join!(safe_mode, sleep(LOCK_TEST_DELAY));
                 if !matches!(safe_mode, Ok(Ok(true))) {

@@ -305,8 +305,15 @@ fn changing_backlog(reports: &[Report]) -> Option<String> {
     let is_endangered = last.backlog?.endangered.is_some_and(|count| count > 0);
     let is_discovering = after > before && (before == 0 || is_endangered);
     let is_harmless = is_planned && !is_endangered;
-    (is_copying && 0 < after && (after < before || is_discovering) && !is_harmless)
-        .then(|| format!("the NameNode is replacing lost replicas, with {after} to go"))
+    (is_copying && 0 < after && (after < before || is_discovering) && !is_harmless).then(|| {
+        match is_planned {
+            true => format!(
+                "some blocks have at most one replica outside the DataNodes that are leaving, and \
+                 the NameNode is copying blocks, with {after} to go"
+            ),
+            false => format!("the NameNode is replacing lost replicas, with {after} to go"),
+        }
+    })
 }
 
 fn warnings(last: &Report, dead: &[&DataNode]) -> Vec<String> {
