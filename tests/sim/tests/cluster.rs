@@ -1,6 +1,7 @@
 //! Runs the cluster simulation for a fixed list of seeds, and for the schedules that have shown a
 //! bug. `scripts/mutants` puts each of those bugs back, and checks that its schedule fails.
 
+mod lost_edits;
 mod restarts;
 
 use std::process::Command;
@@ -257,16 +258,17 @@ fn zookeeper_elects_a_leader_during_an_outage() {
 
 /// Defines a test for each schedule, which runs the schedule under several orders of tasks.
 macro_rules! schedules {
-    ($($name:ident: $schedule:literal,)*) => {$(
+    ($orders:literal orders; $($name:ident: $schedule:literal,)*) => {$(
         #[test]
         #[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
         fn $name() {
-            check_schedule(16, $schedule);
+            check_schedule($orders, $schedule);
         }
     )*};
 }
 
 schedules! {
+    16 orders;
     request_to_cede_waits_for_a_frozen_controller:
         "idle; Paused 0..18; ControllerFrozen(Active) 1..13; FailoverTo(Standby) 3..4; \
          NameNodeDown(Standby) 5..17",
@@ -396,6 +398,78 @@ schedules! {
         "idle; transitions of 20 s; FailoverTo(Standby) 0..1; ZooKeeperDown(Killed) 5..50",
 }
 
+// Each run of a long suspension or of a stall lasts minutes, and has few races.
+schedules! {
+    4 orders;
+    outage_outlasts_a_minute_of_suspension:
+        "idle; ZooKeeperDown(Frozen) 0..100; JournalNodesDown(Frozen) 0..100",
+    zookeeper_returns_long_after_the_kill_of_a_suspended_namenode:
+        "idle; ZooKeeperDown(Frozen) 0..105; JournalNodesDown(Frozen) 0..80",
+    outage_shorter_than_a_minute_on_hadoop_2:
+        "idle; Hadoop 2; ZooKeeperDown(Frozen) 0..63; JournalNodesDown(Frozen) 0..63",
+    gc_pause_outlasts_a_suspension_on_hadoop_2:
+        "idle; Hadoop 2; ZooKeeperDown(Frozen) 0..70; JournalNodesDown(Frozen) 0..40; \
+         GcPause(Active) 30..65",
+    two_suspensions_in_quick_succession:
+        "idle; ZooKeeperDown(Frozen) 0..55; JournalNodesDown(Frozen) 0..55; \
+         ZooKeeperDown(Frozen) 60..115; JournalNodesDown(Frozen) 60..115",
+    two_suspensions_far_apart:
+        "idle; ZooKeeperDown(Frozen) 0..55; JournalNodesDown(Frozen) 0..55; \
+         ZooKeeperDown(Frozen) 85..140; JournalNodesDown(Frozen) 85..140",
+    lease_is_withdrawn_between_two_suspensions:
+        "idle; ZooKeeperDown(Frozen) 0..55; JournalNodesDown(Frozen) 0..55; \
+         ControllerDown(Standby, Crash) 30..58; ZooKeeperDown(Frozen) 63..115; \
+         JournalNodesDown(Frozen) 63..115",
+    standby_is_suspended_for_over_a_minute:
+        "idle; ZooKeeperDown(Killed) 0..100; ManualDemotion(Active) 8..9; GcPause(Active) \
+         8.15..13; Partitioned(Active, JournalNodes, Dropped) 8.15..100",
+    suspended_standby_is_superseded:
+        "idle; Partitioned(Active, ZooKeeper, Dropped) 0..60; Partitioned(Active, \
+         NameNodeHosts, Dropped) 0..60; ManualDemotion(Active) 8..9; GcPause(Active) 8.15..16",
+    suspended_host_reaches_the_journalnodes_first:
+        "idle; Partitioned(Active, ZooKeeper, Dropped) 0..60; Partitioned(Active, \
+         NameNodeHosts, Dropped) 0..60; Partitioned(Active, JournalNodes, Dropped) 0..25",
+    suspended_host_reaches_zookeeper_first:
+        "idle; Partitioned(Active, ZooKeeper, Dropped) 0..25; Partitioned(Active, \
+         NameNodeHosts, Dropped) 0..60; Partitioned(Active, JournalNodes, Dropped) 0..60",
+    controller_hangs_for_the_rest_of_a_suspension:
+        "idle; ZooKeeperDown(Frozen) 0..100; JournalNodesDown(Frozen) 0..100; \
+         ControllerFrozen(Active) 20..100",
+    container_restarts_during_a_suspension:
+        "idle; Containerized(Active) 0..70; ZooKeeperDown(Frozen) 0..25; \
+         JournalNodesDown(Frozen) 0..65; ControllerDown(Active, Crash) 15..16",
+    disk_hangs_under_retrying_clients:
+        "busy; 3 clients with a timeout of 120 s; NameNodeDiskStalled(Active) 5..150",
+    disk_hangs_and_blocks_all_handlers:
+        "busy; 12 clients with a timeout of 120 s; Hadoop 2; NameNodeDiskStalled(Active) 5..150",
+    disk_hangs_beside_a_service_port:
+        "busy; 12 clients with a timeout of 120 s; Hadoop 2; service port; \
+         NameNodeDiskStalled(Active) 5..150",
+    disk_hangs_in_a_roll_on_hadoop_2:
+        "idle; Hadoop 2; NameNodeDiskStalled(Active) 5..150; Journal(Roll) 6..7",
+    disk_hangs_for_forty_seconds:
+        "busy; NameNodeDiskStalled(Active) 5..45",
+    disk_hangs_until_a_standby_is_ready_too_late:
+        "busy; 3 clients with a timeout of 120 s; SafeMode(Standby) 0..135; \
+         NameNodeDiskStalled(Active) 5..170",
+    disk_hangs_under_an_unsafe_timeout:
+        "busy; 3 clients with a timeout of 30 s; NameNodeDiskStalled(Active) 5..150",
+    disk_hangs_without_a_ready_standby:
+        "busy; SafeMode(Standby) 0..150; NameNodeDiskStalled(Active) 5..150",
+    disk_hangs_during_a_pause:
+        "busy; Paused 0..120; NameNodeDiskStalled(Active) 5..150",
+    disk_hangs_across_a_reload:
+        "busy; NameNodeDiskStalled(Active) 5..150; ControllerDown(Active, Reload) 30..30.5",
+    disk_hangs_across_a_gc_pause:
+        "busy; NameNodeDiskStalled(Active) 5..70; GcPause(Active) 20..55",
+    disk_hangs_across_an_outage_of_the_journalnodes:
+        "busy; NameNodeDiskStalled(Active) 5..75; JournalNodesDown(Frozen) 20..55",
+    disk_is_slow_but_moving:
+        "busy; 3 clients with a timeout of 120 s; Slow(NameNodeDisk(Active), 20000) 5..150",
+    access_times_stay_unsynced:
+        "idle; Hadoop 2; SshDown(Standby) 0..100",
+}
+
 /// Defines a test for each seed that has failed, with the schedule that the simulation has printed.
 /// The schedule is needed because a change of the daemons can move the aimed fault of a seed.
 macro_rules! failed_seeds {
@@ -409,6 +483,9 @@ macro_rules! failed_seeds {
 }
 
 failed_seeds! {
+    unsynced_access_times_delay_the_detection_of_a_stall: 7,
+        "busy; 12 clients with a timeout of 120 s; Hadoop 2; service port; \
+         NameNodeDiskStalled(Active) 5..150",
     resume_after_a_reload_during_a_gc_pause: 8300052,
         "idle; Paused 0.313..22.227; ControllerDown(Active, Reload) 1.474..2.069; \
          GcPause(Active) 1.767..121.767",

@@ -79,6 +79,8 @@ pub enum Server {
     JournalNode(usize),
     /// The RPC server of a NameNode.
     NameNode(Role),
+    /// The local disk of a NameNode, which delays every sync of the edit log.
+    NameNodeDisk(Role),
     /// The sshd of a NameNode's host, which delays every login.
     Sshd(Role),
 }
@@ -94,6 +96,7 @@ impl Server {
         let mut servers = vec![Self::ZooKeeperDisks, Self::JournalNodes];
         servers.extend((0..3).flat_map(|index| [Self::ZooKeeper(index), Self::JournalNode(index)]));
         servers.extend(roles.iter().flat_map(|role| [Self::NameNode(*role), Self::Sshd(*role)]));
+        servers.extend(roles.iter().copied().map(Self::NameNodeDisk));
         servers
     }
 }
@@ -174,6 +177,8 @@ pub enum Fault {
     NameNodeBusy(Role),
     /// The NameNode fails its health checks, as it does if its disk is full.
     NameNodeUnhealthy(Role),
+    /// Writes and syncs on the NameNode's local disk hang. Health checks still succeed.
+    NameNodeDiskStalled(Role),
     /// The NameNode rejects transitions from standby to active.
     PromotionFails(Role),
     /// A transition from standby to active hangs without using the CPU.
@@ -207,8 +212,8 @@ pub enum Fault {
     /// All services on the host get SIGTERM together, and the power goes off 3 s later. The host
     /// boots afterwards.
     HostShutdown(Role),
-    /// An event of the restart simulation. The cluster simulation supports only the partitions and
-    /// the reverted disk.
+    /// An event of the restart simulation. The cluster simulation supports only the partitions, the
+    /// reverted disk and the roll.
     Journal(JournalEvent),
     /// A fault that no simulation supports.
     Machine(MachineFault),
@@ -359,6 +364,7 @@ impl Fault {
             Self::NameNodeDown,
             Self::NameNodeBusy,
             Self::NameNodeUnhealthy,
+            Self::NameNodeDiskStalled,
             Self::PromotionFails,
             Self::DemotionFails,
             Self::SshDown,

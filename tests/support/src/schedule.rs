@@ -23,11 +23,50 @@ impl Fault {
     }
 }
 
+/// Clients that change the namespace, and that send a call again if it fails or times out.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Clients {
+    /// The number of clients. Each has one call at a time.
+    pub count: u8,
+    /// The time for which a client waits for a response; `None` if it waits forever.
+    pub timeout: Option<Duration>,
+}
+
+impl Clients {
+    fn parse(text: &str) -> Option<Self> {
+        let (count, timeout) = match parse_length(text) {
+            Some((subject, seconds)) => {
+                (subject.strip_suffix(" clients with a timeout")?, Some(seconds))
+            }
+            None => (text.strip_suffix(" clients without a timeout")?, None),
+        };
+        Some(Self { count: count.parse().ok()?, timeout: timeout.map(Duration::from_secs) })
+    }
+}
+
+impl fmt::Display for Clients {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.timeout {
+            Some(it) => write!(f, "{} clients with a timeout of {} s", self.count, it.as_secs()),
+            None => write!(f, "{} clients without a timeout", self.count),
+        }
+    }
+}
+
 /// The faults of one run, and the conditions under which they occur.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Schedule {
     /// Whether a client writes. A client always reads.
     pub is_busy: bool,
+    /// The clients that write instead of the single client of `is_busy`, which never retries. Only
+    /// the cluster simulation supports them.
+    pub clients: Option<Clients>,
+    /// Whether the cluster runs Hadoop 2.7, whose handlers sync the edit log themselves, and whose
+    /// ZKFC fetches no thread dump. Only the cluster simulation supports this.
+    pub is_hadoop_2: bool,
+    /// Whether the controllers' calls have their own handlers. Only the cluster simulation supports
+    /// this.
+    pub has_service_port: bool,
     /// Whether the nameservice has three NameNodes instead of two.
     pub has_third_namenode: bool,
     /// Whether the ZooKeeper session timeout is 5 s, as in Hadoop 2.7, instead of 10 s.
@@ -102,6 +141,15 @@ fn parse_length(text: &str) -> Option<(&str, u64)> {
 impl fmt::Display for Schedule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(if self.is_busy { "busy" } else { "idle" })?;
+        if let Some(clients) = self.clients {
+            write!(f, "; {clients}")?;
+        }
+        if self.is_hadoop_2 {
+            f.write_str("; Hadoop 2")?;
+        }
+        if self.has_service_port {
+            f.write_str("; service port")?;
+        }
         if self.has_third_namenode {
             f.write_str("; three NameNodes")?;
         }
@@ -146,8 +194,14 @@ impl FromStr for Schedule {
                 schedule.fencing = fencing;
                 continue;
             }
+            if let Some(clients) = Clients::parse(part) {
+                schedule.clients = Some(clients);
+                continue;
+            }
             match (part, parse_length(part)) {
                 ("busy" | "idle", _) => schedule.is_busy = part == "busy",
+                ("Hadoop 2", _) => schedule.is_hadoop_2 = true,
+                ("service port", _) => schedule.has_service_port = true,
                 ("three NameNodes", _) => schedule.has_third_namenode = true,
                 ("short sessions", _) => schedule.has_short_sessions = true,
                 ("no lease", _) => schedule.has_no_lease = true,
@@ -179,6 +233,9 @@ mod tests {
         let faults = Fault::all(&Role::ALL).into_iter();
         let schedule = Schedule {
             is_busy: true,
+            clients: Some(Clients { count: 3, timeout: Some(Duration::from_secs(30)) }),
+            is_hadoop_2: true,
+            has_service_port: true,
             has_third_namenode: true,
             has_short_sessions: true,
             has_no_lease: true,
@@ -190,7 +247,10 @@ mod tests {
             fencing: "sshfence, shell(PowerOff 15)".parse().unwrap(),
             faults: faults.map(|fault| TimedFault(fault, span.clone())).collect(),
         };
-        assert_eq!(schedule.to_string().parse(), Ok(schedule));
+        let clients = Some(Clients { count: 12, timeout: None });
+        for schedule in [Schedule { clients, ..schedule.clone() }, schedule] {
+            assert_eq!(schedule.to_string().parse(), Ok(schedule));
+        }
     }
 
     #[test]

@@ -134,6 +134,8 @@ impl<'a> Cluster<'a> {
             FailoverTo(_) if self.controllers.is_none() => {}
             FailoverTo(role) => operator::fail_over_to(role),
             ManualDemotion(role) => self.demote(role),
+            // The restart simulation sends its rolls over the network.
+            Journal(JournalEvent::Roll) if !self.has_tailers => self.roll(),
             FencingConfirmed => self.confirm_fencing(),
             PowerLoss(role) => kernel::power_off(namenode_host(role)),
             HostShutdown(role) => self.terminate_services(role),
@@ -147,6 +149,7 @@ impl<'a> Cluster<'a> {
             | JournalNodeFrozen(_)
             | NameNodeBusy(_)
             | NameNodeUnhealthy(_)
+            | NameNodeDiskStalled(_)
             | PromotionFails(_)
             | PromotionHangs(_)
             | Containerized(_)
@@ -216,6 +219,14 @@ impl<'a> Cluster<'a> {
         if let Some(namenode) = process.and_then(namenode::in_process) {
             let cause = Some(Event::DemotedByOperator(role));
             tokio::spawn(Scheduled::new(process, namenode.demote_for(cause)));
+        }
+    }
+
+    fn roll(&self) {
+        for process in Role::ALL.into_iter().filter_map(|role| self.namenode(role)) {
+            if let Some(namenode) = namenode::in_process(process) {
+                tokio::spawn(Scheduled::new(Some(process), namenode.roll(None)));
+            }
         }
     }
 
@@ -298,7 +309,10 @@ impl<'a> Cluster<'a> {
         if let Some(namenode) = host.namenode.process.and_then(namenode::in_process) {
             host.is_start_pending = false;
             namenode.set_conditions(Conditions {
-                has_writing_client: self.schedule.is_busy,
+                has_writing_client: self.schedule.is_busy && self.schedule.clients.is_none(),
+                has_synchronous_log: self.schedule.is_hadoop_2,
+                has_service_port: self.schedule.has_service_port,
+                has_stalled_disk: self.has(Fault::NameNodeDiskStalled(role)),
                 transition_duration: self.transition_duration,
                 demotion_duration: self.demotion_duration,
                 is_overloaded: self.has(Fault::NameNodeBusy(role)),
@@ -333,7 +347,7 @@ impl<'a> Cluster<'a> {
         match self.controllers == Some(Daemons::Reference)
             || self.has(Fault::HadoopController(role))
         {
-            true => reference::start(role, conf),
+            true => reference::start(role, conf, !self.schedule.is_hadoop_2),
             false => controller::start(role, conf),
         }
     }

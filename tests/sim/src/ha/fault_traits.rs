@@ -55,6 +55,7 @@ pub(super) fn traits(fault: Fault) -> FaultTraits {
         | NameNodeFrozen(role)
         | NameNodeDown(role)
         | NameNodeUnhealthy(role)
+        | NameNodeDiskStalled(role)
         | SlowNetwork(role)
         | Partitioned(role, ..) => of_host(role),
         NameNodeBusy(role) => FaultTraits { length: Burst, ..of_host(role) },

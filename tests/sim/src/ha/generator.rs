@@ -5,6 +5,8 @@
 
 mod aim;
 mod slow_servers;
+mod stalls;
+mod suspensions;
 mod themes;
 
 use std::ops::Range;
@@ -12,9 +14,10 @@ use std::time::Duration;
 
 use test_support::fault::{Fault, JournalEvent, Outage, Packets, Peers, Role, Setting, Shutdown};
 use test_support::fencing::{Effect, Fencing, Script};
-use test_support::schedule::{Schedule, TimedFault};
+use test_support::schedule::{Clients, Schedule, TimedFault};
 
 use super::fault_traits::{Length, traits};
+use super::topology::ADVISED_TIMEOUT;
 use crate::seed::Seed;
 
 /// Produces a fault of one kind, for the given host if the kind needs one.
@@ -154,8 +157,18 @@ pub fn generate(number: u64) -> Schedule {
     if methods.percent(10) {
         schedule.fencing = scripted_fencing(methods);
     }
+    let load = &mut Seed::new(number, 25);
+    let family = load.index(100);
     // These schedules get no further faults, which would exceed what Hadoop or the lease tolerates.
     match methods.index(100) {
+        _ if family < 12 => {
+            choose_load(load, &mut schedule, 45);
+            suspensions::add_suspension(seed, &mut schedule);
+        }
+        _ if family < 20 => {
+            choose_load(load, &mut schedule, 75);
+            stalls::add_stall(seed, &mut schedule);
+        }
         0..5 => slow_servers::add_slow_server(seed, &mut schedule),
         5 => themes::last_resort(seed, &mut schedule),
         _ => {
@@ -163,10 +176,28 @@ pub fn generate(number: u64) -> Schedule {
             if methods.percent(12) {
                 schedule.demotion_seconds = methods.pick(&[3, 6, 6, 20, 50, 70]);
             }
+            if schedule.is_busy && load.percent(40) {
+                choose_load(load, &mut schedule, 100);
+            }
             add_mixed_faults(seed, &mut schedule, number);
         }
     }
     schedule
+}
+
+/// Chooses Hadoop's release and its ports, and adds retrying clients with this probability.
+fn choose_load(seed: &mut Seed, schedule: &mut Schedule, percent: u32) {
+    schedule.is_hadoop_2 = seed.percent(50);
+    if seed.percent(percent) {
+        let advised = Some(ADVISED_TIMEOUT);
+        let timeout = seed.pick(&[Some(Duration::from_secs(30)), advised, advised, advised, None]);
+        // Twelve clients can occupy all handlers.
+        schedule.clients = Some(Clients { count: seed.pick(&[3, 3, 12]), timeout });
+        schedule.is_busy = true;
+        schedule.has_service_port = seed.percent(35);
+    } else {
+        schedule.is_busy &= seed.percent(50);
+    }
 }
 
 fn add_mixed_faults(seed: &mut Seed, schedule: &mut Schedule, order: u64) {
@@ -175,6 +206,8 @@ fn add_mixed_faults(seed: &mut Seed, schedule: &mut Schedule, order: u64) {
         15..48 => themes::add_theme(seed, schedule),
         _ => add_overlapping_faults(seed, schedule),
     }
+    // Some themes need an idle cluster.
+    schedule.clients = schedule.clients.filter(|_| schedule.is_busy);
     schedule.faults.sort_by_key(|timed| timed.1.start);
     if seed.percent(if schedule.faults.len() <= 3 { 45 } else { 15 }) {
         aim::add_aimed_fault(seed, schedule, order);

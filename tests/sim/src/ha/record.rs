@@ -86,6 +86,8 @@ pub(super) enum Event {
         requester: Option<usize>,
     },
     Rolled,
+    /// A NameNode has reported success to a retry, although the edit is not committed.
+    AcknowledgedFromMemory(Role),
     /// The active NameNode called all JournalNodes to read an edit.
     Reading,
     /// A NameNode aborted while its connection to this JournalNode waited for a retransmission.
@@ -117,6 +119,14 @@ pub(super) enum Event {
     },
 }
 
+/// An edit that is not in the final history, although a client has received its success.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct LostEdit {
+    /// The NameNode that has reported the success.
+    pub(super) role: Role,
+    pub(super) acknowledged_at: Duration,
+}
+
 /// The state of a NameNode, as a client would find it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Service {
@@ -127,7 +137,7 @@ pub(super) enum Service {
     Changing,
     /// The NameNode is active, but its process is not running.
     Frozen,
-    /// The NameNode serves reads, but its disk is full or a write is waiting for the JournalNodes.
+    /// The NameNode serves reads, but its disk is full or a write is waiting for a sync.
     ReadsOnly,
     Serving,
 }
@@ -145,7 +155,7 @@ pub(super) enum Health {
     Down,
     /// SIGSTOP has suspended the process.
     Stopped,
-    /// The JVM is at a safepoint.
+    /// The JVM is at a safepoint, or calls occupy all handlers that a health check could use.
     Hung,
     /// The NameNode is starting, or rejects calls because it is overloaded.
     Busy,
@@ -159,6 +169,8 @@ pub(super) struct HostState {
     /// Whether the host has power, and is not shutting down.
     pub(super) is_up: bool,
     pub(super) health: Health,
+    /// The time for which the NameNode's current write to its local disk has been pending.
+    pub(super) disk_wait: Duration,
     pub(super) is_in_safe_mode: bool,
     pub(super) is_observer: bool,
     pub(super) accepts_promotion: bool,
@@ -245,6 +257,7 @@ pub struct Record {
     pub(super) complete_nodes: Vec<[bool; 3]>,
     /// The longest outage that the failover history in ZooKeeper reports at the end of the run.
     pub(super) longest_recorded_outage: Option<Duration>,
+    pub(super) lost_edits: Vec<LostEdit>,
     /// The violations that were noticed during the run.
     pub(super) violations: Vec<Violation>,
     /// The faults, the events and the daemons' logs, line by line.
@@ -313,6 +326,11 @@ impl Record {
 
 pub(super) fn with<T>(access: impl FnOnce(&mut Record) -> T) -> T {
     RECORD.with_borrow_mut(access)
+}
+
+/// Returns the time since the start of the schedule.
+pub(super) fn now() -> Duration {
+    with(|record| record.start.map_or(Duration::ZERO, |start| start.elapsed()))
 }
 
 /// Adds a line to the trace.

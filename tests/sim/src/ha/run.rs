@@ -12,7 +12,7 @@ use tokio::task::LocalSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::cluster::Cluster;
-use super::hosts::{controller, edits, journal_host, namenode, zookeeper};
+use super::hosts::{clients, controller, edits, journal_host, namenode, zookeeper};
 use super::kernel::{self, Clock, Routes, SHUTDOWN_DURATION};
 use super::record::{self, Event, Record, SAMPLE_INTERVAL, Sample, Service};
 use super::topology::{
@@ -58,7 +58,10 @@ impl RunPlan {
 
 /// Executes a plan on this thread. The same plan always produces the same record.
 pub fn run(plan: &RunPlan) -> Record {
-    run_simulation(plan.order, simulate(plan))
+    run_simulation(plan.order, async {
+        simulate(plan).await;
+        edits::find_lost_edits();
+    })
 }
 
 /// Boots a kernel with this seed for the order of tasks, and runs `main` to completion.
@@ -101,6 +104,9 @@ async fn simulate(plan: &RunPlan) {
     let start = Instant::now();
     record::with(|record| record.start = Some(start));
     kernel::set_routes(Routes { start, faults: schedule.faults.clone() });
+    if let Some(writers) = schedule.clients {
+        clients::start(writers, schedule.roles(), plan.order);
+    }
     let mut actions = actions(schedule);
     let transitions = cluster.transition_duration + cluster.demotion_duration;
     let deadline = schedule.end() + RECOVERY_TIMEOUT + transitions * 3;

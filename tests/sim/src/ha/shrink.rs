@@ -41,7 +41,10 @@ fn simplifications(schedule: &Schedule) -> Vec<Schedule> {
         Schedule { has_short_sessions: false, ..schedule.clone() },
         Schedule { has_controllers: false, ..schedule.clone() },
         Schedule { tails_in_progress: false, ..schedule.clone() },
-        Schedule { is_busy: false, ..schedule.clone() },
+        Schedule { has_service_port: false, ..schedule.clone() },
+        Schedule { is_hadoop_2: false, ..schedule.clone() },
+        Schedule { clients: None, ..schedule.clone() },
+        Schedule { is_busy: false, clients: None, ..schedule.clone() },
         Schedule { fencing: Fencing::Ssh, ..schedule.clone() },
     ]);
     all.retain(|simpler| {

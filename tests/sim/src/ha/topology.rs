@@ -21,6 +21,9 @@ pub(super) const CONTROLLER_PORT: u16 = 8019;
 pub(super) const NAMENODE_PORT: u16 = 8020;
 pub(super) const NAMENODE_HTTP_PORT: u16 = 9870;
 
+/// The clients' timeout that `zkfc-rs doctor` advises.
+pub(super) const ADVISED_TIMEOUT: Duration = Duration::from_secs(120);
+
 /// The user that runs all daemons and tools.
 pub(super) const USER: &str = "hdfs";
 
@@ -83,6 +86,11 @@ pub(super) fn longest_session_timeout(schedule: &Schedule) -> Duration {
     if has_long_sessions { Duration::from_secs(20) } else { session_timeout(schedule) }
 }
 
+/// Whether the clients retry earlier than the manual advises.
+pub(super) fn has_unsafe_timeout(schedule: &Schedule) -> bool {
+    schedule.clients.and_then(|clients| clients.timeout).is_some_and(|it| it < ADVISED_TIMEOUT)
+}
+
 /// Returns the site files of a NameNode's host.
 pub(super) fn site(schedule: &Schedule, local: Role) -> Configuration {
     site_with_ids(schedule, local, namenode_id)
@@ -126,6 +134,16 @@ fn site_with_ids(schedule: &Schedule, local: Role, id_of: fn(Role) -> String) ->
     set("ha.zookeeper.session-timeout.ms", &session_timeout(schedule).as_millis().to_string());
     set("dfs.ha.zkfc.rs.self-fencing", &(!schedule.has_no_lease).to_string());
     set("dfs.ha.tail-edits.in-progress", &schedule.tails_in_progress.to_string());
+    // Hadoop 2 has no timeout by default, and Hadoop 3.4 has 120 s.
+    if let Some(timeout) = schedule.clients.and_then(|clients| clients.timeout) {
+        let millis = timeout.as_millis().to_string();
+        if schedule.is_hadoop_2 {
+            set("ipc.client.ping", "false");
+            set("ipc.ping.interval", &millis);
+        } else {
+            set("ipc.client.rpc-timeout.ms", &millis);
+        }
+    }
     // The fencing test and the status pages are not simulated. Neither affects a decision.
     set("dfs.ha.zkfc.rs.fencing.test-interval", "0");
     set("dfs.ha.zkfc.rs.http-address", "off");

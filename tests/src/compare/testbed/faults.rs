@@ -81,15 +81,31 @@ impl Testbed {
         ensure!(!schedule.tails_in_progress, "cannot replay \"in-progress tailing\": {REASON}");
         ensure!(!schedule.is_mixed, "cannot replay \"mixed\": {REASON}");
         ensure!(schedule.demotion_seconds == 0, "cannot replay slow demotions: {REASON}");
+        ensure!(schedule.clients.is_none(), "cannot replay clients: {REASON}");
+        ensure!(!schedule.is_hadoop_2, "cannot replay \"Hadoop 2\": {REASON}");
+        ensure!(!schedule.has_service_port, "cannot replay \"service port\": {REASON}");
         let fencing = schedule.fencing;
         ensure!(fencing == Fencing::default(), "cannot replay \"{fencing}\": {REASON}");
         for TimedFault(fault, _) in &schedule.faults {
             let is_simulated = match fault {
-                SessionExpired(_) | ResponseLost(_) | NotificationLost(_) | NameNodeBusy(_)
-                | NameNodeUnhealthy(_) | ZooKeeperDataLost | PromotionFails(_)
-                | DemotionFails(_) | SshDown(_) | Observer(_) | ManualDemotion(_)
-                | FencingConfirmed | FalseExpiry(_) | Containerized(_) | Renamed(_)
-                | PromotionHangs(_) | Journal(_) => true,
+                SessionExpired(_)
+                | ResponseLost(_)
+                | NotificationLost(_)
+                | NameNodeBusy(_)
+                | NameNodeUnhealthy(_)
+                | ZooKeeperDataLost
+                | PromotionFails(_)
+                | DemotionFails(_)
+                | SshDown(_)
+                | Observer(_)
+                | ManualDemotion(_)
+                | FencingConfirmed
+                | FalseExpiry(_)
+                | Containerized(_)
+                | Renamed(_)
+                | PromotionHangs(_)
+                | NameNodeDiskStalled(_)
+                | Journal(_) => true,
                 Slow(server, _) => *server != Server::ZooKeeperDisks,
                 ZooKeeperDown(_)
                 | ZooKeeperServerDown(_)

@@ -10,7 +10,8 @@ use failover::simulation::ControllerEvent::{
 };
 use test_support::fault::{Fault, Packets, Role};
 
-use super::exceptions::{has_blocked_callers, is_requested};
+use super::exceptions::is_requested;
+use super::suspensions::has_reached_limit;
 use super::{Run, Verdict, seconds};
 use crate::ha::record::{Event, Health, Loss, SAMPLE_INTERVAL, Sample, Service};
 
@@ -47,7 +48,7 @@ pub(super) fn check(run: Run<'_>, verdict: &mut Verdict) {
             }
             Event::Lost(role, Loss::KilledByOwnController) => {
                 let holds = !run.record.events.contains(&(at, Event::KilledWithoutRival(role)))
-                    || has_blocked_callers(run, role, at);
+                    || has_reached_limit(run, role, at);
                 verdict.require(SUPERSEDED, holds, || action.detail(role));
             }
             Event::KillSent(role) => action.check_killer(role, verdict),

@@ -4,12 +4,12 @@
 use std::time::Duration;
 
 use failover::simulation::ControllerEvent::LockCreated;
-use test_support::fault::{Fault, Role, Server};
+use test_support::fault::{Fault, JournalEvent, Role, Server};
 
 use super::deadlines::EXTENDED_STOP_TIMEOUT;
 use super::exceptions::is_requested;
 use super::properties::PAUSE_HOLDS;
-use super::{Run, Verdict, seconds};
+use super::{Run, Verdict, seconds, stalls};
 use crate::ha::record::{Event, Health, SAMPLE_INTERVAL, Sample, Service};
 use crate::ha::topology::{longest_session_timeout, session_timeout};
 
@@ -40,8 +40,12 @@ pub(super) fn check(run: Run<'_>, verdict: &mut Verdict) {
 fn check_loss_of_lock(run: Run<'_>, role: Role, now: &Sample, verdict: &mut Verdict) {
     let record = run.record;
     let last = |event: fn(Role) -> Event| record.last(event(role), now.at);
+    let stall = stalls::recent_stall(run, role, now.at);
+    // The successor's graceful step follows the release within milliseconds.
+    let is_being_fenced =
+        stall.is_some() && last(Event::Demoting) > now.at.checked_sub(SAMPLE_INTERVAL);
     let is_active = !matches!(now.service(role), Service::Down | Service::Standby)
-        && last(Event::Demoting) <= last(Event::Promoting);
+        && (last(Event::Demoting) <= last(Event::Promoting) || is_being_fenced);
     let length = longest_session_timeout(run.schedule).as_secs() + 5;
     let recent = record.recent_samples(now.at, length);
     if !is_active || recent.iter().any(|it| !it.host(role).reaches_zookeeper) {
@@ -70,6 +74,7 @@ fn check_loss_of_lock(run: Run<'_>, role: Role, now: &Sample, verdict: &mut Verd
             // The NameNode can report its bad health between two samples in which it hangs.
             | NameNodeUnhealthy(host)
             | NameNodeBusy(host) => host == role,
+            Journal(JournalEvent::Roll) => false,
             ZooKeeperDataLost | ZooKeeperServerDown(_) | Journal(_) => true,
             _ => false,
         }
@@ -101,6 +106,9 @@ fn check_loss_of_lock(run: Run<'_>, role: Role, now: &Sample, verdict: &mut Verd
                     || !it.host(role).reaches_journal
             })
         || recent.iter().all(|it| it.breadcrumb != Some(role) || it.lock_holder != Some(role));
+    if !has_reason && let Some(stalled) = stall {
+        return stalls::check_release(run, role, stalled, verdict);
+    }
     verdict.require(LOCK_KEPT, has_reason, || format!("{role:?} has lost it at {:?}", now.at));
 }
 

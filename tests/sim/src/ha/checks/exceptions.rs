@@ -12,9 +12,12 @@ use test_support::fault::{Fault, Role, Server, Shutdown};
 use test_support::schedule::TimedFault;
 
 use super::deadlines::{FAILOVER_TIMEOUT, HANG_TIMEOUT};
-use super::{Run, seconds};
-use crate::ha::record::{Event, Health, HostState, Loss, SAMPLE_INTERVAL, Sample, Service};
-use crate::ha::topology::{longest_session_timeout, session_timeout};
+use super::suspensions::has_reached_limit;
+use super::{Run, seconds, stalls};
+use crate::ha::record::{
+    Event, Health, HostState, Loss, LostEdit, SAMPLE_INTERVAL, Sample, Service,
+};
+use crate::ha::topology::{has_unsafe_timeout, longest_session_timeout, session_timeout};
 
 /// The names of the exceptions that a run needed.
 pub(super) type Exceptions = BTreeSet<&'static str>;
@@ -37,6 +40,9 @@ pub(super) const EARLY_RETRY: &str = "a stopped standby releases the lock at onc
 pub(super) const LOST_RELEASE: &str = "the release of the lock is lost in a partition";
 pub(super) const INTERRUPTED: &str = "a later fault interrupts an accepted failover";
 pub(super) const LOST_BREADCRUMB: &str = "ZooKeeper has lost the breadcrumb";
+pub(super) const STALLED_DISK: &str = "a stalled NameNode is replaced";
+pub(super) const UNSAFE_TIMEOUT: &str =
+    "a client with an unsafe timeout retries after a suspension";
 
 /// `ha.failover-controller.graceful-fence.rpc-timeout.ms`.
 const GRACEFUL_TIMEOUT: Duration = seconds(5);
@@ -66,6 +72,14 @@ pub(super) fn for_stale_reads(run: Run<'_>, role: Role, at: Duration) -> Option<
     was_forgotten(run, role, at).then_some(LOST_BREADCRUMB)
 }
 
+/// Returns the exception that allows the loss of an edit that was acknowledged from memory.
+pub(super) fn for_lost_edit(run: Run<'_>, lost: LostEdit) -> Option<&'static str> {
+    let term = term(run, lost.role, lost.acknowledged_at);
+    let suspended_at = run.record.last(Event::Suspended(lost.role), lost.acknowledged_at);
+    (has_unsafe_timeout(run.schedule) && suspended_at.is_some_and(|at| term.contains(&at)))
+        .then_some(UNSAFE_TIMEOUT)
+}
+
 /// Returns the time from the last promotion of a NameNode until `until`.
 fn term(run: Run<'_>, role: Role, until: Duration) -> RangeInclusive<Duration> {
     run.record.last(Event::Promoting(role), until).unwrap_or_default()..=until
@@ -76,7 +90,18 @@ fn term(run: Run<'_>, role: Role, until: Duration) -> RangeInclusive<Duration> {
 fn has_lost_watchdog(run: Run<'_>, role: Role, at: Duration) -> bool {
     let record = run.record;
     let is_relying = |event| matches!(event, Event::Controller(_, LeaseReliedOn | EpochRaised));
-    let mut raised = record.times(is_relying).filter(|time| term(run, role, at).contains(time));
+    let has_relied = record.times(is_relying).any(|time| term(run, role, at).contains(&time));
+    // A lock holder that finds the host silent reserves the lease at once, and uses it later.
+    let is_reserving = |time: Duration, event| {
+        let Event::Controller(holder, LockCreated) = event else { return false };
+        has_relied
+            && record
+                .sample_before(time)
+                .is_some_and(|it| !it.host(holder).reaches_host[role as usize])
+    };
+    let steps =
+        record.events.iter().filter(|(time, it)| is_relying(*it) || is_reserving(*time, *it));
+    let mut raised = steps.map(|(time, _)| *time).filter(|time| term(run, role, at).contains(time));
     raised.any(|raised_at| {
         let is_enforced =
             |it: &&Sample| it.host(role).runs_zkfc_rs && it.host(role).reaches_zookeeper;
@@ -131,9 +156,11 @@ pub(super) fn for_event(run: Run<'_>, at: Duration, event: Event) -> Option<&'st
     if event == Event::Demoting(role) && has_lost_election_at_start(run, role, at) {
         return Some(ELECTION_RACE);
     }
-    if event == Event::Lost(role, Loss::KilledByOwnController) && has_blocked_callers(run, role, at)
-    {
+    if event == Event::Lost(role, Loss::KilledByOwnController) && has_reached_limit(run, role, at) {
         return Some(EXPIRED_LEASE);
+    }
+    if event != Event::Lost(role, Loss::NoQuorum) && stalls::released_at(run, role, at).is_some() {
+        return Some(STALLED_DISK);
     }
     if event == Event::Lost(role, Loss::KilledAtStartup)
         || event == Event::Lost(role, Loss::KilledByScript)
@@ -184,13 +211,6 @@ fn has_lost_election_at_start(run: Run<'_>, role: Role, at: Duration) -> bool {
     Role::ALL.into_iter().filter_map(started_near).any(|start| {
         start < own_start
             && run.record.sample_before(start).is_some_and(|it| it.lock_holder.is_none())
-    })
-}
-
-/// Whether a NameNode has been suspended for a minute, by a clock that may run 5 % fast.
-pub(super) fn has_blocked_callers(run: Run<'_>, role: Role, at: Duration) -> bool {
-    at.checked_sub(seconds(57)).is_some_and(|since| {
-        run.record.holds_in(since..at, |it| it.service(role) == Service::Frozen)
     })
 }
 
@@ -368,8 +388,7 @@ pub(super) fn for_downtime(run: Run<'_>, sample: &Sample) -> Option<&'static str
     let recent = run.record.recent_samples(sample.at, 2);
     let is_released = |role: Role| {
         let killed_at = run.record.last(Event::Lost(role, Loss::KilledByOwnController), sample.at);
-        killed_at
-            .is_some_and(|at| has_blocked_callers(run, role, at) && served_at(run, sample) < at)
+        killed_at.is_some_and(|at| has_reached_limit(run, role, at) && served_at(run, sample) < at)
     };
     let lacks_lease = |role: Role| {
         let is_suspended =
@@ -383,7 +402,14 @@ pub(super) fn for_downtime(run: Run<'_>, sample: &Sample) -> Option<&'static str
             && sample.service(role) == Service::Frozen
             && run.recent_faults(sample.at, 0).any(|fault| fault == Fault::ControllerFrozen(role))
     };
-    if Role::ALL.into_iter().any(|role| lacks_lease(role) || lacks_controller(role)) {
+    // After that kill, a standby needs both services, whereas the old NameNode needed only one.
+    let lacks_successor = |role: Role| {
+        let recovery = run.record.recent_samples(sample.at, recovery_time(run).as_secs());
+        is_released(role)
+            && recovery.iter().any(|it| !it.hosts.iter().any(HostState::can_become_active))
+    };
+    let is_excused = |role| lacks_lease(role) || lacks_controller(role) || lacks_successor(role);
+    if Role::ALL.into_iter().any(is_excused) {
         return Some(EXPIRED_LEASE);
     }
     // The fencing methods spare a busy NameNode, and cannot reach a host without power.

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use super::{
-    COINCIDENCE, actions, comparison, deadlines, election, exceptions, leases, lock, outcomes,
-    properties, scripts,
+    COINCIDENCE, acknowledgements, actions, comparison, deadlines, election, exceptions, leases,
+    lock, outcomes, properties, scripts, stalls, suspensions,
 };
 
 /// If fewer seeds than this usually exercise a property, chance explains that no seed does.
@@ -24,8 +24,8 @@ pub struct Expected {
 pub const EXPECTED: Expected = Expected {
     exceptions: &[
         (exceptions::PARTITIONED_HOST, 570),
-        (exceptions::EXPIRED_LEASE, 505),
-        (exceptions::BLOCKED_CLIENTS, 325),
+        (exceptions::EXPIRED_LEASE, 800),
+        (exceptions::BLOCKED_CLIENTS, 450),
         (exceptions::SLOW_CHECKS, 63),
         (exceptions::UNENFORCED_LEASE, 61),
         (exceptions::REQUESTED_FAILOVER, 140),
@@ -41,9 +41,20 @@ pub const EXPECTED: Expected = Expected {
         (exceptions::AWAITED_QUORUM, 3),
         (exceptions::INTERRUPTED, 130),
         (exceptions::LOST_BREADCRUMB, 2),
+        (exceptions::STALLED_DISK, 275),
+        (exceptions::UNSAFE_TIMEOUT, 40),
         (COINCIDENCE, 15),
     ],
     exercised: &[
+        (acknowledgements::SAFE_TIMEOUT, 1600),
+        (acknowledgements::NO_LOST_EDIT, 150),
+        (stalls::REPLACED, 170),
+        (stalls::JUSTIFIED, 200),
+        (suspensions::KILLED, 350),
+        (suspensions::REPLACED, 520),
+        (suspensions::RESUMED, 300),
+        (suspensions::NO_TRANSITION, 720),
+        (suspensions::EXCUSED, 1000),
         (properties::ONE_ACTIVE, 770),
         (properties::LOCK_FIRST, 8200),
         (properties::QUORUM_FIRST, 4500),
@@ -58,7 +69,7 @@ pub const EXPECTED: Expected = Expected {
         (scripts::AWAITED, 320),
         (actions::REFUSAL_HOLDS, 460),
         (actions::SPARED, 100),
-        (actions::SUPERSEDED, 930),
+        (actions::SUPERSEDED, 1400),
         (actions::ELIGIBLE, 8200),
         (actions::SUCCESSOR, 580),
         (actions::BREADCRUMB_KEPT, 280),
@@ -76,8 +87,8 @@ pub const EXPECTED: Expected = Expected {
         (election::DEMOTES, 170),
         (election::JOINS, 5400),
         (actions::KILL_HELPS, 1000),
-        (actions::ONLY_ACTIVE, 1700),
-        (leases::EXPIRES, 900),
+        (actions::ONLY_ACTIVE, 2700),
+        (leases::EXPIRES, 1800),
         (leases::RENEWED, 2900),
         (leases::NOT_PAUSED, 93),
         (outcomes::PLANNED, 340),
@@ -115,9 +126,14 @@ pub const EXPECTED_WITHOUT_LEASE: Expected = Expected {
         (exceptions::LONG_HANG, 2),
         (exceptions::UNLUCKY_TAKEOVER, 6),
         (exceptions::AWAITED_QUORUM, 3),
+        (exceptions::STALLED_DISK, 275),
         (COINCIDENCE, 15),
     ],
     exercised: &[
+        (acknowledgements::NO_LOST_EDIT, 150),
+        (acknowledgements::SAFE_TIMEOUT, 1600),
+        (stalls::JUSTIFIED, 200),
+        (stalls::REPLACED, 170),
         (actions::BREADCRUMB_KEPT, 280),
         (actions::CALM, 10000),
         (actions::ELIGIBLE, 8100),

@@ -1,5 +1,6 @@
 //! Decides whether a schedule has shown a bug in `zkfc-rs`.
 
+mod acknowledgements;
 mod actions;
 mod comparison;
 mod deadlines;
@@ -11,13 +12,15 @@ mod lock;
 mod outcomes;
 mod properties;
 mod scripts;
+mod stalls;
+mod suspensions;
 mod variants;
 
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
-use test_support::fault::{Fault, Role, Server};
+use test_support::fault::{Fault, JournalEvent, Role, Server};
 use test_support::schedule::Schedule;
 
 use super::impact::Impact;
@@ -85,6 +88,8 @@ pub fn rejudge(schedule: &Schedule, order: u64, passed: Option<Impact>) -> Verdi
         election::check,
         lock::check,
         leases::check,
+        suspensions::check,
+        stalls::check,
         outcomes::check,
         deadlines::check,
     ];
@@ -92,6 +97,9 @@ pub fn rejudge(schedule: &Schedule, order: u64, passed: Option<Impact>) -> Verdi
         check(run, &mut verdict);
     }
     verdict.violation = verdict.violation.or_else(|| record.violations.first().cloned());
+    if verdict.violation.is_none() {
+        acknowledgements::check(run, order, &mut verdict);
+    }
     let may_be_worse = passed.is_none_or(|passed| impact.excess_over(passed).next().is_some());
     if verdict.violation.is_none() && may_be_worse {
         comparison::check(run, order, &mut verdict);
@@ -144,8 +152,8 @@ impl Run<'_> {
     fn is_too_slow_to_step_down(self, role: Role, at: Duration) -> bool {
         let delay = |server| self.delay(at, |slow| slow == server);
         let demotion = seconds(self.schedule.demotion_seconds);
-        demotion + delay(Server::JournalNodes) * 2 + delay(Server::NameNode(role))
-            >= Duration::from_millis(4800)
+        let syncs = delay(Server::JournalNodes) + delay(Server::NameNodeDisk(role));
+        demotion + syncs * 2 + delay(Server::NameNode(role)) >= Duration::from_millis(4800)
     }
 
     /// Whether a fault that matches begins during a period.
@@ -168,6 +176,7 @@ impl Run<'_> {
         let is_disturbing = |fault| match fault {
             Partitioned(host, ..) | Reconnection(host) | ResponseLost(host) => host == role,
             FalseExpiry(host) | SlowNetwork(host) | NotificationLost(host) => host == role,
+            Journal(JournalEvent::Roll) => false,
             ZooKeeperDown(_) | ZooKeeperServerDown(_) | ZooKeeperDataLost | Journal(_) => true,
             Slow(server, _) => server.is_zookeeper(),
             _ => false,

@@ -34,6 +34,7 @@ impl Cluster<'_> {
             {
                 sample.services[role as usize] = namenode.service(process);
                 host.health = namenode.health(process);
+                host.disk_wait = namenode.disk_wait();
                 host.is_in_safe_mode = namenode.is_in_safe_mode();
                 host.is_observer = namenode.is_observer();
                 host.accepts_promotion = namenode.accepts_promotion();
@@ -59,7 +60,8 @@ impl Cluster<'_> {
         let controller = self.host(role).controller.process.filter(|it| kernel::is_running(*it));
         HostState {
             is_up: self.is_up(role),
-            accepts_demotion: !self.has(Fault::DemotionFails(role)),
+            accepts_demotion: !self.has(Fault::DemotionFails(role))
+                && !self.has(Fault::NameNodeDiskStalled(role)),
             is_killable: self.schedule.fencing.can_kill(self.host(role).sshd.alive().is_some()),
             controller,
             runs_zkfc_rs: controller.is_some()

@@ -21,7 +21,10 @@ const EVENTS: [Fault; 7] = [
 
 pub(super) fn add_slow_server(seed: &mut Seed, schedule: &mut Schedule) {
     schedule.transition_seconds = schedule.transition_seconds.min(3);
-    let any = seed.pick(&Server::all(schedule.roles()));
+    let mut servers = Server::all(schedule.roles());
+    // A slow local disk is one of the stalls.
+    servers.retain(|server| !matches!(server, Server::NameNodeDisk(_)));
+    let any = seed.pick(&servers);
     let on_critical_path = seed.pick(&[Server::JournalNodes, Server::NameNode(Role::Standby)]);
     let server = seed.pick(&[Server::ZooKeeperDisks, on_critical_path, any]);
     let delay = seed.millis(100, hadoop_timeout(schedule, server).as_millis() as u64 * 19 / 20);
@@ -41,7 +44,7 @@ fn hadoop_timeout(schedule: &Schedule, server: Server) -> Duration {
     match server {
         Server::ZooKeeperDisks | Server::ZooKeeper(_) => session_timeout(schedule) * 2 / 3,
         Server::JournalNodes | Server::JournalNode(_) => Duration::from_secs(20),
-        Server::NameNode(_) => Duration::from_secs(45),
+        Server::NameNode(_) | Server::NameNodeDisk(_) => Duration::from_secs(45),
         Server::Sshd(_) => Duration::from_secs(30),
     }
 }

@@ -40,7 +40,7 @@ const ISOLATED: Fault = partition(Peers::All);
 
 const UNFENCEABLE: [Fault; 2] = [Fault::DemotionFails(Role::Active), Fault::SshDown(Role::Active)];
 
-const fn partition(peers: Peers) -> Fault {
+pub(super) const fn partition(peers: Peers) -> Fault {
     Fault::Partitioned(Role::Active, peers, Packets::Dropped)
 }
 
@@ -48,7 +48,7 @@ pub(super) fn add_theme(seed: &mut Seed, schedule: &mut Schedule) {
     seed.pick_weighted(&THEMES)(seed, schedule);
 }
 
-fn add(schedule: &mut Schedule, fault: Fault, start: Duration, length: Duration) {
+pub(super) fn add(schedule: &mut Schedule, fault: Fault, start: Duration, length: Duration) {
     schedule.faults.push(TimedFault(fault, start..start + length));
 }
 
@@ -60,12 +60,12 @@ fn add_obstacles(schedule: &mut Schedule, faults: &[Fault], start: Duration, len
 }
 
 /// Adds a fault that covers the whole schedule.
-fn add_background(schedule: &mut Schedule, fault: Fault) {
+pub(super) fn add_background(schedule: &mut Schedule, fault: Fault) {
     add(schedule, fault, Duration::ZERO, schedule.end() + Duration::from_secs(1));
 }
 
 /// Returns no delay in half of the cases.
-fn maybe_delay(seed: &mut Seed, longest_ms: u64) -> Duration {
+pub(super) fn maybe_delay(seed: &mut Seed, longest_ms: u64) -> Duration {
     seed.millis(0, longest_ms) * seed.pick(&[0, 1])
 }
 

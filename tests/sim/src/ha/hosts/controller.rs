@@ -15,12 +15,11 @@ use hadoop_conf::Configuration;
 use rustix::process::Signal;
 use test_support::fault::Role;
 use tokio::sync::mpsc;
-use tokio::time::Instant;
 
 use super::{fencing_script, namenode, ssh, zookeeper};
 use crate::ha::kernel::{self, Clock, Freeze, ProcessId};
 use crate::ha::record::{self, Event, Loss};
-use crate::ha::topology::{namenode_host, namenode_id, operator_host, role_of};
+use crate::ha::topology::{namenode_host, namenode_id, role_of};
 
 /// The channels of the controllers and the watchdogs, by process.
 #[derive(Default)]
@@ -141,12 +140,6 @@ impl SimulatedHost for Host {
                 kernel::set_frozen(process, Freeze::Signal, false);
             }
         }
-    }
-
-    fn waiting_callers(&self, port: u16) -> Vec<IpAddr> {
-        let namenode = (kernel::current_host(), port).into();
-        let is_reached = kernel::has_route(operator_host(), namenode, Instant::now());
-        is_reached.then(operator_host).into_iter().collect()
     }
 
     fn kill_controller(&self) -> bool {

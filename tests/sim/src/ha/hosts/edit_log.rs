@@ -57,25 +57,28 @@ impl EditLog {
 
     pub(super) async fn start_segment(&mut self) -> Result<(), QuorumError> {
         self.segment = self.next;
-        self.writer.start_segment(self.segment).await?;
-        self.write().await
+        self.writer.start_segment(self.segment).await
     }
 
-    pub(super) async fn write(&mut self) -> Result<(), QuorumError> {
-        let epoch = if self.next == self.segment { Epoch(0) } else { self.writer.epoch() };
-        let edit = Edit { txid: self.next, epoch };
+    /// Writes all edits up to and including `last` in one batch.
+    pub(super) async fn write_through(&mut self, last: TxId) -> Result<(), QuorumError> {
+        let edit = |txid| {
+            let epoch = if txid == self.segment { Epoch(0) } else { self.writer.epoch() };
+            Edit { txid, epoch }
+        };
+        let batch: Vec<_> = (self.next.0..=last.0).map(TxId).map(edit).collect();
+        let records: Vec<_> = batch.iter().flat_map(|edit| edit.encode()).collect();
         let is_fenced = self.writer.epoch() < edits::latest_epoch();
-        self.writer.write(self.next, 1, edit.encode().into()).await?;
+        self.writer.write(self.next, batch.len() as u32, records.into()).await?;
         if is_fenced {
-            record::violation("a fenced NameNode acknowledges nothing", format!("{edit:?}"));
+            record::violation("a fenced NameNode acknowledges nothing", format!("{batch:?}"));
         }
-        edits::record_committed(edit);
-        self.next = self.next.next();
+        batch.into_iter().for_each(edits::record_committed);
+        self.next = last.next();
         Ok(())
     }
 
-    pub(super) async fn end_segment(&mut self) -> Result<(), QuorumError> {
-        self.write().await?;
+    pub(super) async fn finalize_segment(&mut self) -> Result<(), QuorumError> {
         self.writer.finalize(self.segment, self.next.previous()).await
     }
 }

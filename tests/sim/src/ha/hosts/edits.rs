@@ -5,8 +5,10 @@ use std::collections::BTreeMap;
 
 use journalnode_log::editlog::{HEADER_BYTES, MIN_OP_BYTES, encode_op};
 use journalnode_log::types::{Epoch, TxId};
+use test_support::fault::Role;
 
-use crate::ha::record::{self, Event};
+use crate::ha::kernel::{self, ProcessId};
+use crate::ha::record::{self, Event, LostEdit};
 
 const OP_MKDIR: u8 = 3;
 const CHECKSUM_BYTES: usize = 4;
@@ -54,6 +56,10 @@ struct History {
     /// The edits that were acknowledged, or were read from a finalized segment.
     committed: BTreeMap<TxId, Edit>,
     applied: Vec<(Edit, EditSource)>,
+    /// The edits for which a NameNode has reported success to a retry before it committed them.
+    uncommitted: Vec<(Edit, ProcessId, LostEdit)>,
+    /// The epoch of each completed recovery, and the transaction at which the log continued.
+    recoveries: Vec<(Epoch, TxId)>,
     /// The highest epoch in which a NameNode has completed a recovery.
     latest_epoch: Epoch,
     /// The highest value that `latest_epoch` has had.
@@ -94,6 +100,7 @@ pub(super) fn record_recovery(epoch: Epoch, next: TxId, known_end: TxId) {
         history.latest_epoch = if is_uninformed { epoch } else { history.latest_epoch.max(epoch) };
         history.highest_epoch = history.highest_epoch.max(epoch);
         history.undecided.clear();
+        history.recoveries.push((epoch, next));
         is_uninformed
     });
     // A disk may have been reverted during the recovery.
@@ -118,6 +125,31 @@ pub(super) fn record_committed(edit: Edit) {
     let earlier = HISTORY.with_borrow_mut(|history| history.committed.insert(edit.txid, edit));
     if let Some(earlier) = earlier.filter(|earlier| *earlier != edit) {
         record::violation(NO_LOSS, format!("{edit:?} has replaced {earlier:?}"));
+    }
+}
+
+/// Records that a client has received the success of an edit from this NameNode.
+pub(super) fn record_acknowledged(edit: Edit, role: Role, process: ProcessId) {
+    if HISTORY.with_borrow(|history| history.committed.get(&edit.txid) != Some(&edit)) {
+        record::event(Event::AcknowledgedFromMemory(role));
+        let acknowledged_at = record::now();
+        let entry = (edit, process, LostEdit { role, acknowledged_at });
+        HISTORY.with_borrow_mut(|history| history.uncommitted.push(entry));
+    }
+}
+
+/// Records each edit that was acknowledged from memory, and that did not reach the final history.
+pub(in crate::ha) fn find_lost_edits() {
+    let History { committed, uncommitted, recoveries, .. } = HISTORY.take();
+    for (edit, process, lost) in uncommitted {
+        let is_lost = match recoveries.iter().find(|(epoch, _)| *epoch > edit.epoch) {
+            Some((_, next)) => *next <= edit.txid,
+            None => committed.get(&edit.txid) != Some(&edit) && !kernel::is_alive(process),
+        };
+        if is_lost {
+            record::note(format_args!("** {lost:?}: transaction {}", edit.txid));
+            record::with(|record| record.lost_edits.push(lost));
+        }
     }
 }
 

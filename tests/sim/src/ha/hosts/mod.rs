@@ -1,5 +1,6 @@
 //! The programs that run on the simulated hosts.
 
+pub(super) mod clients;
 pub(super) mod controller;
 mod edit_log;
 pub(super) mod edits;

@@ -2,6 +2,8 @@
 //! process aborts if a call to a majority of JournalNodes fails.
 
 mod client_calls;
+mod operations;
+mod syncs;
 mod tailer;
 
 use std::cell::RefCell;
@@ -24,14 +26,16 @@ use hadoop_proto::client_protocol::TxIdResponse;
 use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};
 use hadoop_proto::hdfs::{NamespaceInfoProto, StorageInfoProto, VersionResponseProto};
 use journalnode_test_support::quorum::QuorumError;
-use journalnode_test_support::quorum::engine::{Operation, RecoveryContradiction};
+use journalnode_test_support::quorum::engine::{self, RecoveryContradiction};
 use journalnode_test_support::quorum::simulated::WriterHandle;
 use tailer::Tailer;
 use test_support::fault::Role;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep};
 
 use super::edit_log::{self, EditLog};
+use super::edits::Edit;
 use super::journal_host::promise_of_majority;
 use crate::ha::kernel::{self, Freeze, Link, ProcessId};
 use crate::ha::record::{self, Event, Health, Loss, SAMPLE_INTERVAL, Service};
@@ -40,6 +44,7 @@ use crate::ha::topology::{
 };
 use crate::hosts::{NODES, namespace};
 
+pub(super) use operations::Operation;
 pub(in crate::ha) use tailer::enable_tailer;
 
 /// The time from the start of the process until it opens its ports.
@@ -51,6 +56,8 @@ const SAFE_MODE_EXTENSION: Duration = Duration::from_secs(30);
 /// The longest time that the model of SSH needs for a login and a kill.
 const SSH_KILL_DURATION: Duration = Duration::from_millis(500);
 const WRITE_INTERVAL: Duration = Duration::from_secs(1);
+/// `dfs.namenode.handler.count`, and `dfs.namenode.service.handler.count`.
+const HANDLERS: usize = 10;
 
 static PROTOCOLS: [ProtocolDescriptor; 3] = [
     protocol("org.apache.hadoop.hdfs.protocol.ClientProtocol"),
@@ -95,6 +102,9 @@ pub(super) fn lose(process: ProcessId, loss: Loss) {
 #[derive(Clone, Copy, Debug, Default)]
 pub(in crate::ha) struct Conditions {
     pub(in crate::ha) has_writing_client: bool,
+    pub(in crate::ha) has_synchronous_log: bool,
+    pub(in crate::ha) has_service_port: bool,
+    pub(in crate::ha) has_stalled_disk: bool,
     pub(in crate::ha) transition_duration: Duration,
     pub(in crate::ha) demotion_duration: Duration,
     pub(in crate::ha) is_overloaded: bool,
@@ -121,8 +131,14 @@ struct State {
     writing_since: Option<Instant>,
     cpu_time: Duration,
     writer: Option<WriterHandle>,
-    /// The last transaction that the NameNode has read, or has written to a majority.
+    /// The start of the pending write to the local disk.
+    on_disk_since: Option<Instant>,
+    /// The last transaction that the NameNode has read, or has synced to a majority and to its disk.
     last_applied: i64,
+    /// The last transaction that an active NameNode has logged in memory.
+    last_written: i64,
+    /// The changes that the NameNode has made in memory since its promotion.
+    operations: BTreeMap<Operation, Edit>,
 }
 
 pub(in crate::ha) struct NameNode {
@@ -130,7 +146,16 @@ pub(in crate::ha) struct NameNode {
     state: Mutex<State>,
     /// The monitor of Hadoop's `NameNode` object.
     monitor: tokio::sync::Mutex<()>,
+    /// The write lock of `FSNamesystem`.
+    namespace_lock: tokio::sync::Mutex<()>,
+    /// The monitor of `FSEditLog`, which an ordinary sync does not hold.
+    edit_log_monitor: tokio::sync::Mutex<()>,
+    /// The edit log is locked while a sync or a roll runs.
     edit_log: tokio::sync::Mutex<Option<EditLog>>,
+    /// The handlers of the port that the controllers call.
+    handlers: Semaphore,
+    /// The handlers of the clients' port, if the controllers call a service port.
+    client_handlers: Semaphore,
     tailer: OnceLock<Tailer>,
     #[cfg(test)]
     pub(in crate::ha) script: super::script::Script,
@@ -143,7 +168,11 @@ pub(in crate::ha) fn start(role: Role, is_warm: bool) -> ProcessId {
         role,
         state: Mutex::new(State { listening_since, ..State::default() }),
         monitor: Default::default(),
+        namespace_lock: Default::default(),
+        edit_log_monitor: Default::default(),
         edit_log: Default::default(),
+        handlers: Semaphore::new(HANDLERS),
+        client_handlers: Semaphore::new(HANDLERS),
         tailer: OnceLock::new(),
         #[cfg(test)]
         script: Default::default(),
@@ -165,13 +194,15 @@ impl NameNode {
 
     pub(in crate::ha) fn service(&self, process: ProcessId) -> Service {
         let state = self.state();
+        let is_late =
+            |since: Option<Instant>| since.is_some_and(|it| it.elapsed() > WRITE_INTERVAL);
         match state.is_active {
             _ if state.is_in_transition => Service::Changing,
             false => Service::Standby,
             true if !kernel::is_running(process) => Service::Frozen,
             // A NameNode whose disk is full enters safe mode.
             true if state.conditions.is_unhealthy => Service::ReadsOnly,
-            true if state.writing_since.is_some_and(|since| since.elapsed() > WRITE_INTERVAL) => {
+            true if is_late(state.writing_since) || is_late(state.on_disk_since) => {
                 Service::ReadsOnly
             }
             true => Service::Serving,
@@ -183,7 +214,7 @@ impl NameNode {
         let conditions = self.state().conditions;
         if kernel::is_frozen_by(process, Freeze::Signal) {
             Health::Stopped
-        } else if !kernel::is_running(process) {
+        } else if !kernel::is_running(process) || self.handlers.available_permits() == 0 {
             Health::Hung
         } else if is_starting || conditions.is_overloaded {
             Health::Busy
@@ -247,9 +278,11 @@ impl NameNode {
         task::spawn(Arc::clone(&self).tail(is_warm));
         loop {
             sleep(WRITE_INTERVAL).await;
-            let has_writing_client = self.state().conditions.has_writing_client;
-            if has_writing_client {
+            let conditions = self.state().conditions;
+            if conditions.has_writing_client {
                 self.write().await;
+            } else if conditions.has_synchronous_log {
+                self.log_access_time();
             }
         }
     }
@@ -257,21 +290,6 @@ impl NameNode {
     /// Returns the writer of an active NameNode.
     pub(in crate::ha) fn writer(&self) -> Option<WriterHandle> {
         self.state().writer.clone()
-    }
-
-    async fn write(&self) {
-        if !self.is_in_safe_mode()
-            && let Some(log) = self.edit_log.lock().await.as_mut()
-        {
-            self.state().writing_since = Some(Instant::now());
-            or_abort(log.write().await).await;
-            self.note_written(log);
-            self.state().writing_since = None;
-        }
-    }
-
-    fn note_written(&self, log: &EditLog) {
-        self.state().last_applied = log.next_txid().previous().0;
     }
 
     async fn respond(self: Arc<Self>, call: Call) -> Result<Bytes, CallError> {
@@ -289,8 +307,17 @@ impl NameNode {
         } else if !self.has_listened_for(STARTING_DURATION) {
             return throw(class_name::RETRIABLE, "NameNode still not started");
         }
+        // Every call needs a free handler. Only the calls of `ClientProtocol` are numerous enough to
+        // occupy them all.
+        drop(self.handlers.acquire().await);
         match method {
-            "versionRequest" => return Ok(version().encode_to_vec().into()),
+            "versionRequest" => {
+                let mut response = version();
+                if conditions.has_synchronous_log {
+                    "2.7.7".clone_into(&mut response.info.software_version);
+                }
+                return Ok(response.encode_to_vec().into());
+            }
             "getTransactionId" => {
                 let txid = self.state().last_applied.cast_unsigned();
                 return Ok(TxIdResponse { txid }.encode_to_vec().into());
@@ -357,8 +384,8 @@ impl NameNode {
             sleep(SAMPLE_INTERVAL).await;
         }
         sleep(kernel::choose(|seed| seed.millis(0, 300))).await;
-        or_abort(log.start_segment().await).await;
-        self.note_written(&log);
+        self.state().last_written = log.next_txid().previous().0;
+        self.start_segment(&mut log, self.edit_log_monitor.lock().await).await;
         self.state().writer = Some(log.handle());
         *self.edit_log.lock().await = Some(log);
         self.end_transition(true);
@@ -373,7 +400,7 @@ impl NameNode {
         let has_stale_connection = nodes_with_link(Link::Stale).next().is_some();
         let recovered = EditLog::recover(&connections).await;
         if let Err(QuorumError::NoQuorum(lost)) = &recovered
-            && lost.operation == Operation::JournalState
+            && lost.operation == engine::Operation::JournalState
             && has_stale_connection
         {
             record::event(Event::AbortedOnStaleConnection);
@@ -401,13 +428,14 @@ impl NameNode {
         record::event(Event::Demoting(self.role));
         self.state().is_in_transition = true;
         // The transition waits for the namespace lock, and uses no CPU time meanwhile.
+        let _namespace = self.namespace_lock.lock().await;
         let duration = self.state().conditions.demotion_duration;
         sleep(duration + kernel::choose(|seed| seed.millis(0, 100))).await;
         if let Some(mut log) = self.edit_log.lock().await.take() {
-            or_abort(log.end_segment().await).await;
-            self.note_written(&log);
+            drop(self.end_segment(&mut log).await);
         }
         self.state().writer = None;
+        self.state().operations.clear();
         self.end_transition(false);
         record::event(Event::Demoted(self.role));
     }

@@ -50,7 +50,7 @@ impl Routes {
             Server::JournalNodes => to.port() == RPC_PORT,
             Server::JournalNode(index) => to == (quorum_host(index), RPC_PORT).into(),
             Server::NameNode(role) => to == (namenode_host(role), NAMENODE_PORT).into(),
-            Server::ZooKeeperDisks | Server::Sshd(_) => false,
+            Server::ZooKeeperDisks | Server::NameNodeDisk(_) | Server::Sshd(_) => false,
         })
     }
 

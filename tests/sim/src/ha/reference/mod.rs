@@ -30,16 +30,20 @@ const HEALTH_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const HEALTH_CHECK_TIMEOUT: Duration = Duration::from_secs(45);
 const CEDE_PERIOD: Duration = GRACEFUL_TIMEOUT.saturating_mul(2);
 
-pub(super) fn start(role: Role, conf: Configuration) -> ProcessId {
+/// Starts the model. Without thread dumps, it stands for the ZKFC of Hadoop 2.7.
+pub(super) fn start(role: Role, conf: Configuration, fetches_thread_dumps: bool) -> ProcessId {
     kernel::start(namenode_host(role), format!("{} ZKFC", namenode_id(role)), async move {
         // A JVM takes a while to start.
         calls::jitter().await;
-        let Err(why) = run(&conf).await;
+        let Err(why) = run(&conf, fetches_thread_dumps).await;
         record::note(format_args!("exiting: {why}"));
     })
 }
 
-async fn run(conf: &Configuration) -> Result<std::convert::Infallible, String> {
+async fn run(
+    conf: &Configuration,
+    fetches_thread_dumps: bool,
+) -> Result<std::convert::Infallible, String> {
     let settings = ControllerSettings::from_conf(conf).expect("the site files are valid");
     let (requests, received) = mpsc::unbounded_channel();
     let elector = Elector::connect(&settings).await?;
@@ -56,7 +60,7 @@ async fn run(conf: &Configuration) -> Result<std::convert::Infallible, String> {
     let server =
         Server::bind(any_address(CONTROLLER_PORT), ServerOptions::default(), vec![protocol]).await;
     task::spawn(server.map_err(|error| error.to_string())?.serve(pending()));
-    task::spawn(controller.monitor_health());
+    task::spawn(controller.monitor_health(fetches_thread_dumps));
     elector.run(received).await
 }
 
@@ -76,7 +80,7 @@ impl Controller {
         replied.await.ok().flatten()
     }
 
-    async fn monitor_health(self: Arc<Self>) {
+    async fn monitor_health(self: Arc<Self>, fetches_thread_dumps: bool) {
         let namenode = calls::namenode(&self.own_host);
         let mut previous = None;
         loop {
@@ -98,7 +102,7 @@ impl Controller {
                 let is_healthy = health == Some(true);
                 record::note(format_args!("healthy: {is_healthy}"));
                 self.is_healthy.send_replace(is_healthy);
-                if !is_healthy {
+                if !is_healthy && fetches_thread_dumps {
                     calls::fetch_thread_dump(&self.own_host).await;
                 }
                 self.call_elector(Request::HealthChanged { is_healthy }).await;

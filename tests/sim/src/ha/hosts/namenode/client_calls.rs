@@ -1,4 +1,4 @@
-//! The calls of `ClientProtocol` that JournalNodes and the simulated clients make.
+//! The calls of `ClientProtocol` that the daemons and the clients of the restart simulation make.
 
 use std::sync::Arc;
 
@@ -6,11 +6,13 @@ use bytes::Bytes;
 use hadoop_ipc::call::class_name;
 use hadoop_ipc::server::{Call, CallError, RpcException};
 use hadoop_proto::Message;
-use hadoop_proto::client_protocol::{BoolResponse, TxIdRequest};
+use hadoop_proto::client_protocol::{
+    BoolResponse, EventsList, EventsResponse, TxIdRequest, TxIdResponse,
+};
 use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};
 use journalnode_log::types::TxId;
 
-use super::{NameNode, or_abort};
+use super::NameNode;
 use crate::ha::record::{self, Event};
 use crate::ha::topology::quorum_host;
 use crate::hosts::NODES;
@@ -20,6 +22,7 @@ const SAFE_MODE: &str = "org.apache.hadoop.hdfs.server.namenode.SafeModeExceptio
 
 impl NameNode {
     pub(super) async fn respond_to_client(self: Arc<Self>, call: Call) -> Result<Bytes, CallError> {
+        let handler = self.handlers.acquire().await;
         if self.writer().is_none() {
             return Err(
                 RpcException::new(class_name::STANDBY, "not supported in state standby").into()
@@ -43,6 +46,11 @@ impl NameNode {
                     .into());
             }
             "getServerDefaults" | "getDatanodeReport" => {}
+            "getCurrentEditLogTxid" => {
+                let _monitor = self.edit_log_monitor.lock().await;
+                let txid = self.state().last_written.cast_unsigned();
+                return Ok(TxIdResponse { txid }.encode_to_vec().into());
+            }
             "getEditsFromTxid" => {
                 let request = TxIdRequest::decode(call.request).expect("the request is one ID");
                 let since = TxId(request.txid.cast_signed());
@@ -53,25 +61,22 @@ impl NameNode {
                     let _lock = tailer.read_lock.lock().await;
                     record::event(Event::Reading);
                     tailer.read(since, true).await;
+                } else {
+                    drop(self.edit_log_monitor.lock().await);
                 }
+                let events = EventsList { synced_txid: self.state().last_applied.cast_unsigned() };
+                return Ok(EventsResponse { events }.encode_to_vec().into());
             }
-            "mkdirs" => self.write().await,
+            "mkdirs" => {
+                drop(handler);
+                self.write().await;
+            }
             "rollEdits" if self.is_in_safe_mode() => {
                 return Err(RpcException::new(SAFE_MODE, "Log not rolled").into());
             }
-            "rollEdits" => self.roll(caller).await,
+            "rollEdits" => Arc::clone(&self).roll(caller).await,
             method => panic!("the simulated NameNode has no method {method}"),
         }
         Ok(Bytes::new())
-    }
-
-    async fn roll(&self, requester: Option<usize>) {
-        if let Some(log) = self.edit_log.lock().await.as_mut() {
-            record::event(Event::Rolling { requester });
-            or_abort(log.end_segment().await).await;
-            or_abort(log.start_segment().await).await;
-            self.note_written(log);
-            record::event(Event::Rolled);
-        }
     }
 }
