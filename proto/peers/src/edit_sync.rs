@@ -33,7 +33,7 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(900);
 /// The time after which the probe finds out whether its call is waiting for the edit log.
 const LOCK_TEST_DELAY: Duration = Duration::from_secs(1);
 
-/// How long the probe waits to learn whether safe mode explains a locked edit log.
+/// How long the probe waits to learn whether the NameNode is in safe mode.
 const SAFE_MODE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The state of an active NameNode's edit log.
@@ -100,6 +100,11 @@ impl EditLogProbe {
         *timeout(limit, result.wait_for(Option::is_some)).await.ok()?.ok()?
     }
 
+    /// Whether the NameNode reports in time that it is in safe mode.
+    pub async fn is_in_safe_mode(&self) -> bool {
+        self.calls.is_in_safe_mode().await
+    }
+
     fn send(&self) -> watch::Receiver<Option<EditLogState>> {
         let (sender, result) = watch::channel(None);
         let calls = Arc::clone(&self.calls);
@@ -129,17 +134,20 @@ impl ProbeCalls {
             .then_some(EditLogState::Open { written, synced }))
     }
 
+    /// Hadoop 3 writes this call to its audit log, which may be on the hung disk.
+    async fn is_in_safe_mode(&self) -> bool {
+        matches!(timeout(SAFE_MODE_TIMEOUT, self.client.is_in_safe_mode()).await, Ok(Ok(true)))
+    }
+
     /// Waits for a call, and publishes [`EditLogState::Locked`] while a later call has overtaken it.
     /// In safe mode, the lock keeps no edit waiting, and `saveNamespace` may hold it for a long purge.
     async fn reporting_lock<T>(&self, call: impl Future<Output = T>, interim: &StateSender) -> T {
         let test_lock = async {
             sleep(LOCK_TEST_DELAY).await;
             if self.client.trash_interval().await.is_ok() {
-                // Hadoop 3 writes this call to its audit log, which may be on the hung disk.
-                let safe_mode = timeout(SAFE_MODE_TIMEOUT, self.client.is_in_safe_mode());
                 // After a GC pause, the blocked call may return a moment later.
-                let (safe_mode, ()) = tokio::join!(safe_mode, sleep(LOCK_TEST_DELAY));
-                if !matches!(safe_mode, Ok(Ok(true))) {
+                let (is_on, ()) = tokio::join!(self.is_in_safe_mode(), sleep(LOCK_TEST_DELAY));
+                if !is_on {
                     interim.send_replace(Some(EditLogState::Locked));
                 }
             }

@@ -165,6 +165,8 @@ async fn poll_forever(namenodes: Arc<NameNodes>, term: Arc<Mutex<ActiveTerm>>) {
         let log = namenodes.edit_log.read(PROBE_TIMEOUT).await;
         term.lock().history.record_poll(StallPoll { began, journal, log });
         if term.lock().history.needs_survey() {
+            let must_ask = term.lock().history.may_be_in_safe_mode();
+            let is_in_safe_mode = must_ask && namenodes.edit_log.is_in_safe_mode().await;
             let survey = Box::pin(namenodes.survey(SurveyPurpose::Stop, None)).await;
             let is_timeout_safe = is_timeout_safe(&namenodes.settings).await;
             let has_ready_standby = can_take_over(&namenodes, &survey.standbys).await;
@@ -173,6 +175,7 @@ async fn poll_forever(namenodes: Arc<NameNodes>, term: Arc<Mutex<ActiveTerm>>) {
             term.history.record_survey(StallSurvey {
                 running_time,
                 is_timeout_safe,
+                is_in_safe_mode,
                 can_journal_write: survey.journal_quorum.is_ok()
                     && survey.journal_nodes.is_some_and(|count| {
                         count.on_this_host + count.on_other_hosts >= majority(count.configured)

@@ -39,6 +39,7 @@ pub(super) struct StallSurvey {
     pub(super) has_ready_standby: bool,
     /// Whether the site files show no client timeout that is too short.
     pub(super) is_timeout_safe: bool,
+    pub(super) is_in_safe_mode: bool,
 }
 
 /// Why a stall causes no failover.
@@ -52,6 +53,8 @@ pub(super) enum StallObstacle {
     TooLate,
     #[display("automatic failover is paused, or the controller does not hold the lock")]
     NotInControl,
+    #[display("the NameNode is in safe mode, which a failover could end")]
+    SafeMode,
     #[display("no majority of the JournalNodes is known to be able to write")]
     NoJournalQuorum,
     #[display("no standby is ready to take over")]
@@ -101,6 +104,12 @@ impl StallHistory {
     /// Whether the latest poll must be followed by a survey.
     pub(super) fn needs_survey(&self) -> bool {
         self.pending.is_some()
+    }
+
+    /// Whether the next survey must ask for safe mode. That request can block a handler, so it is
+    /// repeated only while safe mode is on.
+    pub(super) fn may_be_in_safe_mode(&self) -> bool {
+        self.pending.as_ref().is_some_and(|it| it.survey.is_none_or(|it| it.is_in_safe_mode))
     }
 
     pub(super) fn record_poll(&mut self, poll: StallPoll) {
@@ -181,6 +190,7 @@ impl StallHistory {
             Some(age) if age > limits.latest_start => StallObstacle::TooLate,
             _ if pending.has_begun_failover => return Some(StallVerdict::FailOver),
             _ if !is_in_control => StallObstacle::NotInControl,
+            _ if survey.is_in_safe_mode => StallObstacle::SafeMode,
             _ if !survey.can_journal_write => StallObstacle::NoJournalQuorum,
             _ if !survey.has_ready_standby => StallObstacle::NoStandby,
             _ if pending.counted < limits.threshold => return Some(StallVerdict::Waiting),

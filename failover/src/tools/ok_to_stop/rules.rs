@@ -145,7 +145,8 @@ fn failover_command(ns: &NameserviceInfo, active: &NameNodeInfo, next: &NameNode
 /// Returns the reason why the active NameNode on another host may need a standby at any moment.
 fn threat_to_active(ns: &NameserviceInfo, active: &NameNodeInfo) -> Option<String> {
     let id = &active.id;
-    if matches!(active.health, Ok(Health::Unhealthy(_))) || active.stall().is_some() {
+    let is_stalled = active.stall().is_some() || active.stall_outlook.is_some();
+    if matches!(active.health, Ok(Health::Unhealthy(_))) || is_stalled {
         return Some(format!("{id} is unhealthy or slow, so it may need a standby"));
     }
     if ns.verdict.writes == Writes::Impossible && active.known_safe_mode().is_none() {
@@ -219,7 +220,8 @@ mod tests {
         );
         let denied = judge("nn2", |ns| ns.election = Err(failure(PollErrorKind::Denied)));
         assert!(denied.ok_to_stop && denied.not_checked.len() == 1, "{denied:?}");
-        let faults: [fn(&mut NameserviceInfo); 6] = [
+        let faults: [fn(&mut NameserviceInfo); 7] = [
+            |ns| ns.namenodes[0].stall_outlook = Some("A failover will follow.".into()),
             |ns| ns.namenodes[0].controller.listens = Err(failure(PollErrorKind::Silent)),
             |ns| ns.namenodes[0].role = Err(failure(PollErrorKind::Silent)),
             |ns| ns.namenodes[0].role = Ok(NameNodeState::Standby),

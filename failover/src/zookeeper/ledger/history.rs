@@ -9,7 +9,8 @@ use super::explanation::Explanation;
 use crate::types::{NameNodeId, as_text};
 
 /// The longest time for which a failed NameNode is assumed to keep reporting that it is active.
-const MAX_REPORT_LEAD_MS: u64 = 60_000;
+/// A stalled NameNode does so until it is fenced.
+const MAX_REPORT_LEAD_MS: u64 = 120_000;
 
 /// The failover history of a nameservice: one JSON object per line, oldest first. A single znode
 /// holds all records, so that the limits hold even if a writer crashes.

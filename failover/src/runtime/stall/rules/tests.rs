@@ -14,6 +14,7 @@ struct World {
     can_journal_write: bool,
     has_ready_standby: bool,
     is_timeout_safe: bool,
+    is_in_safe_mode: bool,
     is_in_control: bool,
 }
 
@@ -24,6 +25,7 @@ const IDLE: World = World {
     can_journal_write: true,
     has_ready_standby: true,
     is_timeout_safe: true,
+    is_in_safe_mode: false,
     is_in_control: true,
 };
 const HUNG: World = World { log: Some(Open { written: 9, synced: 7 }), journal: Some(8), ..IDLE };
@@ -40,11 +42,13 @@ fn run(at: impl Fn(u64) -> World) -> (Vec<(u64, Option<StallVerdict>)>, u32) {
         let journal = journal.map(|txid| JournalEnd { txid, is_finalized: false });
         history.record_poll(StallPoll { began, journal, log: world.log });
         let World { can_journal_write, has_ready_standby, is_timeout_safe, .. } = world;
+        let is_in_safe_mode = history.may_be_in_safe_mode() && world.is_in_safe_mode;
         history.record_survey(StallSurvey {
             running_time,
             can_journal_write,
             has_ready_standby,
             is_timeout_safe,
+            is_in_safe_mode,
         });
         let verdict = history.decide(began, LIMITS, world.is_in_control);
         if verdict != changes.last().and_then(|(_, last)| *last) {
@@ -140,6 +144,7 @@ fn each_obstacle_prevents_the_failover_and_is_named() {
     };
     for (first, stalled, obstacle) in [
         (IDLE, World { is_timeout_safe: false, ..HUNG }, StallObstacle::UnsafeTimeout),
+        (IDLE, World { is_in_safe_mode: true, ..HUNG }, StallObstacle::SafeMode),
         (HUNG, HUNG, StallObstacle::UnknownStart),
         (IDLE, World { is_in_control: false, ..HUNG }, StallObstacle::NotInControl),
         (IDLE, World { can_journal_write: false, ..HUNG }, StallObstacle::NoJournalQuorum),
