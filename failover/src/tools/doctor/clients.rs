@@ -184,12 +184,14 @@ impl ClientTimeouts {
         let (client, ms) = calls.early_retry(self.safe_timeout)?;
         let survival = match self.safe_timeout {
             Some(safe) => format!(
-                "can keep answering for {} s. Until that is corrected, zkfc-rs does not fail over \
-                 from a stalled NameNode",
+                "can keep answering for {} s. A controller with the same site files does not \
+                 fail over from a stall",
                 safe.as_secs_f64()
             ),
             None if site.lacks_stall_failover => {
-                "can keep answering indefinitely without zkfc-rs and JournalNodes".to_owned()
+                "can keep answering indefinitely, because this nameservice has Hadoop's ZKFC, \
+                 manual failover or shared edits on NFS"
+                    .to_owned()
             }
             None => {
                 "can keep answering indefinitely, as a timeout of the controller is 0".to_owned()

@@ -103,9 +103,9 @@ fn stalled(
              RPC handlers are busy.",
             step(
                 format!(
-                    "{id} has been stalled for {duration}. A stall caused by a large delete or a \
-                     GC pause ends without intervention. To see what the NameNode is doing, write \
-                     a thread dump to its .out file:"
+                    "{id} has been stalled for at least {duration}. A stall caused by a large \
+                     delete or a GC pause ends without intervention. To see what the NameNode is \
+                     doing, write a thread dump to its .out file:"
                 ),
                 "pkill -QUIT -f proc_namenode",
                 at,
@@ -114,7 +114,7 @@ fn stalled(
         StallSign::UnsyncedEdits => (
             "The NameNode's edits are not being synced, so its local disk may be hung.",
             step(
-                format!("{id} has been stalled for {duration}. Check for disk errors:"),
+                format!("{id} has been stalled for at least {duration}. Check for disk errors:"),
                 "dmesg",
                 at,
             ),
@@ -135,8 +135,9 @@ fn stalled(
     let outlook = outlook
         .unwrap_or("No failover is expected as long as the NameNode passes its health checks.");
     let mut steps = vec![check];
-    steps.extend(situation.ns.failing_beside_active().is_none().then_some(stop));
+    // The stop comes last, because it needs a standby, and can lose edits.
     steps.extend(usual.steps);
+    steps.extend(situation.ns.failing_beside_active().is_none().then_some(stop));
     Opinion {
         level: Some(Level::Trouble),
         headline: format!("{id} is active, but has stalled."),
