@@ -53,7 +53,7 @@ struct Client {
 
 impl Client {
     async fn run(mut self, longest_pause_ms: u64) {
-        for call in 0.. {
+        for call in 0..u32::MAX {
             sleep(self.seed.millis(1, longest_pause_ms)).await;
             let uses_retry_cache = self.seed.percent(50);
             self.call(Operation { client: self.id, call, uses_retry_cache }).await;
